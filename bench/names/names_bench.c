@@ -2,7 +2,8 @@
 /*
  * Compares the cluster DNS server with dnsmasq and unbound, on loopback with the same records.
  *
- * Each server is a single-threaded process. This process sends it A queries for random names, with
+ * Each server has one thread; reckon's runs in the confined child, and its agent's CPU time counts
+ * too. This process sends the server A queries for random names, with
  * a fixed number in flight. "answers on one core" is the number of answers divided by the server's
  * CPU time, so it does not depend on other load on the machine.
  */
@@ -17,11 +18,14 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/dns/dns_server.h"
+#include "agent/confinement/child_service_linux.h"
+#include "agent/dns/child/dns_relay.h"
+#include "agent/dns/child/dns_service.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/trace.h"
 #include "schema/tree.h"
 #include "support/report.h"
 
@@ -61,32 +65,61 @@ static void add_service(struct dns_table *table, struct tree *tree, unsigned i)
     CHECK(dns_table_set_service(table, key, service) == ERR_OK);
 }
 
-/* Run reckon's DNS server until the process is killed. */
+static struct child service;
+static uint16_t service_port;
+static int service_pids[2]; /* A pipe that tells the client which process answers. */
+
+/* Like dns_holder_linux.c, but without a holder: the service exits with this process. */
+static enum err start_service(struct child_launcher *launcher, struct env *env,
+    struct env_stream **out_stream, struct error *error)
+{
+    const struct sockaddr_in at = {.sin_family = AF_INET,
+        .sin_port = htons(service_port),
+        .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    int fds[DNS_SERVICE_FDS], lifeline[2];
+
+    CHECK(pipe(lifeline) == 0);
+    fds[DNS_SERVICE_UDP] = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK, 0);
+    fds[DNS_SERVICE_TCP] = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    fds[DNS_SERVICE_LIFELINE] = lifeline[0];
+    CHECK(bind(fds[DNS_SERVICE_UDP], (const struct sockaddr *)&at, sizeof at) == 0);
+    CHECK(child_service_spawn(
+              &(struct child_options){
+                  .name = launcher->name, .fds = fds, .fd_count = DNS_SERVICE_FDS},
+              env, &service, out_stream, error) == ERR_OK);
+    CHECK(write(service_pids[1], &service.pid, sizeof service.pid) == sizeof service.pid);
+    return ERR_OK;
+}
+
+static int stop_service(struct child_launcher *launcher)
+{
+    fprintf(stderr, "%s has failed\n", launcher->name);
+    abort();
+}
+
+/* Run the agent's part of reckon's DNS server until the process is killed. */
 static void serve(uint16_t port)
 {
     static const uint8_t seed[SIPHASH_KEY_SIZE] = "names";
-    struct dns_server_options options = {0};
-    struct dns_forwarder *forwarder;
-    struct dns_server *server;
-    struct dns_table *table;
+    struct dns_launcher launcher = {
+        .child = {.name = DNS_SERVICE_NAME, .start = start_service, .stop = stop_service}};
+    struct dns_relay_options options = {.launcher = &launcher};
+    struct dns_relay *relay;
     struct arena arena;
     struct tree tree;
-    struct env *env;
-    char address[32];
 
     arena_init(&arena, 64 << 20);
     tree_init(&tree, &arena);
-    CHECK(env_posix_create(&env) == ERR_OK);
-    CHECK(dns_table_create(seed, CLUSTER_CONFIG_DOMAIN, &table) == ERR_OK);
-    CHECK(dns_forwarder_create(env, &forwarder) == ERR_OK);
+    trace_set_level(TRACE_WARNING);
+    service_port = port;
+    CHECK(env_posix_create(&options.env) == ERR_OK);
+    CHECK(dns_table_create(seed, CLUSTER_CONFIG_DOMAIN, &options.table) == ERR_OK);
     for (unsigned i = 0; i < NAMES; i++) {
-        add_service(table, &tree, i);
+        add_service(options.table, &tree, i);
     }
-    snprintf(address, sizeof address, "127.0.0.1:%u", port);
-    options = (struct dns_server_options){
-        .env = env, .address = address, .table = table, .forwarder = forwarder};
-    CHECK(dns_server_create(&options, &server, NULL) == ERR_OK);
-    env_posix_run(env);
+    CHECK(dns_relay_create(&options, &relay) == ERR_OK);
+    CHECK(dns_relay_serve(relay, "127.0.0.1", port, 0, NULL) == ERR_OK);
+    env_posix_run(options.env);
 }
 
 static FILE *open_file(const char *name, char out_path[PATH_SIZE])
@@ -221,13 +254,18 @@ static double processor_s(pid_t pid)
     return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
 }
 
+static double server_s(pid_t pid)
+{
+    return processor_s(pid) + (service.pid != 0 ? processor_s(service.pid) : 0);
+}
+
 struct outcome {
     double rate, core_rate; /* Answers per second of wall time and of server CPU time. */
 };
 
 static struct outcome measure(struct client *client, pid_t pid, int window, double run_s)
 {
-    double begin_s = report_now_s(), processor_begin_s = processor_s(pid);
+    double begin_s = report_now_s(), processor_begin_s = server_s(pid);
     double count = 0, lasted_s;
 
     for (int i = 0; i < window; i++) {
@@ -238,7 +276,7 @@ static struct outcome measure(struct client *client, pid_t pid, int window, doub
         ask(client);
         lasted_s = report_now_s() - begin_s;
     } while (lasted_s < run_s);
-    return (struct outcome){count / lasted_s, count / (processor_s(pid) - processor_begin_s)};
+    return (struct outcome){count / lasted_s, count / (server_s(pid) - processor_begin_s)};
 }
 
 static void run(struct client *client, struct report *report, enum server server, double run_s)
@@ -253,6 +291,10 @@ static void run(struct client *client, struct report *report, enum server server
     uint16_t port = free_port();
     pid_t pid = start(server, port);
 
+    service.pid = 0;
+    if (server == SERVER_OURS) {
+        CHECK(read(service_pids[0], &service.pid, sizeof service.pid) == sizeof service.pid);
+    }
     connect_client(client, port);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct outcome outcome = measure(client, pid, cases[i].window, run_s);
@@ -282,6 +324,8 @@ int main(int argc, char **argv)
     struct error error;
     char name[64], path[PATH_SIZE];
 
+    child_dispatch(argc, argv);
+    CHECK(pipe2(service_pids, O_CLOEXEC) == 0);
     if (report_options_parse(&options, argc, argv, &error) != ERR_OK) {
         fprintf(stderr, "%s\n", error.text);
         return 2;

@@ -349,6 +349,7 @@ static enum err create_services(struct agent *agent)
         .leaves_policies = agent->options.leaves_policies,
         .is_guarded = !agent->options.leaves_policies && !agent->options.has_cni,
         .recorder = agent->recorder,
+        .health = agent->health,
         .on_pod_isolated = agent_isolation_wake_pod,
         .data = agent,
         .port = agent->options.port};
@@ -417,7 +418,8 @@ static enum err create_names(struct agent *agent)
         .resolv_conf = agent->options.resolv_conf,
         .on_address_needed = agent->options.on_address_needed,
         .tcp_port = agent->options.dns_tcp_port,
-        .on_sockets_needed = agent->options.on_sockets_needed,
+        .launcher = agent->options.dns_launcher,
+        .observer = agent_children_observer(agent),
         .on_name_found = on_name_found,
         .on_known = on_names_known,
         .recorder = agent->recorder,
@@ -550,15 +552,12 @@ static enum err create_parts(struct agent *agent)
         .volumes_data = agent,
         .on_registered = options->on_registered,
         .data = options->data};
-    const struct tls_options stranger = {
-        .trusts_anybody = true, .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS), .allows_tls12 = true};
-    struct error error;
     enum err err = event_recorder_create(
         options->env, options->client, "kubelet", options->name, &agent->recorder);
 
     if (err == ERR_OK) {
         event_recorder_set_limit(agent->recorder, &agent->event_limit);
-        err = tls_context_create(&stranger, &agent->tls, &error);
+        err = agent_children_create(agent);
     }
     if (err == ERR_OK) {
         err = object_source_create(
@@ -652,7 +651,7 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .gate = &agent->gate,
         .orphans = &agent->orphans,
         .commands = &agent->commands,
-        .tls = agent->tls,
+        .probes = agent->probes,
         .devices = agent->devices,
         .next_worker = next_worker,
         .on_gone = agent_workers_remove,
@@ -700,7 +699,9 @@ void agent_destroy(struct agent **pointer)
     listening_ports_deinit(&agent->listening);
     host_port_conflict_end(&agent->conflicts);
     pod_drain_destroy(&agent->pod_drain);
+    probe_relay_destroy(&agent->probes);
     service_source_destroy(&agent->services);
+    health_relay_destroy(&agent->health);
     cluster_dns_destroy(&agent->names);
     call_reporter_deinit(&agent->calls);
     service_range_end(&agent->range);
@@ -709,7 +710,6 @@ void agent_destroy(struct agent **pointer)
     env_timer_destroy(&agent->restore_timer);
     volume_inventory_deinit(&agent->inventory);
     csi_node_destroy(&agent->csi_node);
-    tls_context_destroy(&agent->tls);
     trash_purge_deinit(&agent->trash);
     reclaim_destroy(&agent->reclaim);
     attachments_destroy(&agent->attachments);

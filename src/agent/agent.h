@@ -27,6 +27,8 @@
 #define AGENT_PODS_MAX 4096
 
 struct agent;
+struct child_launcher;
+struct dns_launcher;
 
 /* Texts, `host` and what is pointed to outlive the agent. */
 struct agent_options {
@@ -51,9 +53,9 @@ struct agent_options {
     const char *resolv_conf;        /* Path of the node's own; NULL: NODE_RESOLVER_FILE. */
     /* Give the node the address of the cluster's DNS; NULL: the node serves no names. */
     enum err (*on_address_needed)(const char *address, struct error *error);
-    /* Prepare the DNS server's sockets, as dns_holder_linux_open(); NULL: the server binds them. */
-    enum err (*on_sockets_needed)(struct env *env, const char *data_dir, const char *address,
-        uint16_t tcp_port, struct error *error);
+    struct dns_launcher *dns_launcher;      /* Required with on_address_needed. */
+    struct child_launcher *probe_launcher;  /* NULL: network probes cannot be run. */
+    struct child_launcher *health_launcher; /* NULL: there are no health ports. */
     uint16_t dns_tcp_port; /* Where the network redirects TCP port 53; 0: it does not. */
     /* Whether another node has led a client to that pod lately; NULL: nobody knows. */
     bool (*is_asked)(struct bytes address);

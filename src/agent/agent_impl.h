@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The node agent does the work of the kubelet, kube-proxy and cluster DNS in one process.
+ * The node agent does the work of the kubelet, kube-proxy and cluster DNS. Confined children
+ * (confinement/child_linux.h) read the untrusted input.
  *
  * It is an ordinary API client. Reflectors watch the node's pods, its Node, and the cluster's
  * Services and routes. Each pod has a worker (pod_worker.h) that feeds events to a pure state
@@ -23,6 +24,7 @@
 #include "agent/dns/call_reporter.h"
 #include "agent/dns/cluster_dns.h"
 #include "agent/eviction/eviction_manager.h"
+#include "agent/network/health/health_relay.h"
 #include "agent/network/host_port_conflict.h"
 #include "agent/network/pod_drain.h"
 #include "agent/network/service_range.h"
@@ -30,6 +32,7 @@
 #include "agent/node.h"
 #include "agent/object_source.h"
 #include "agent/pod/orphans.h"
+#include "agent/probes/probe_relay.h"
 #include "agent/restore/volume_inventory.h"
 #include "agent/shutdown/node_shutdown.h"
 #include "agent/stats/stats_collector.h"
@@ -62,8 +65,9 @@ struct agent {
     struct attachments *attachments;
     struct volume_inventory inventory;
     struct env_timer *restore_timer;
-    uint64_t incarnation;    /* The last one that the workers were told of. */
-    struct tls_context *tls; /* TLS context for the pod workers' handlers. */
+    uint64_t incarnation; /* The last one that the workers were told of. */
+    struct probe_relay *probes;
+    struct health_relay *health;
     struct reflector *pods;
     struct reflector *nodes;             /* Watches only this node. */
     struct reflector *routes;            /* Watches the NodeRoutes of all nodes. */
@@ -109,6 +113,12 @@ void agent_workers_remove(void *data, struct pod_worker *worker);
 
 /* From now on, report the pods and volumes after each restore. ERR_NO_MEMORY. */
 MUST_USE enum err agent_restore_start(struct agent *agent);
+
+/* Create `probes` and `health`, if the options have their launchers. ERR_NO_MEMORY. */
+MUST_USE enum err agent_children_create(struct agent *agent);
+
+/* Turns what happens to the children into Events and the node's annotation. */
+struct child_observer agent_children_observer(struct agent *agent);
 
 /* Create `devices`, if the options ask for it. */
 MUST_USE enum err agent_devices_create(struct agent *agent);

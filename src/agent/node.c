@@ -29,6 +29,8 @@ struct node {
     char unready_text[TEXT_MAX];
     char runtime_fault[TEXT_MAX];
     char isolation[2 * TEXT_MAX];
+    bool knows_skipped;
+    unsigned skipped; /* Confinement steps. */
     struct arena known_arena;
     struct doc known; /* The status that the API has. */
 };
@@ -116,7 +118,7 @@ static void on_status_due(void *data)
     AUTO(arena_deinit) struct arena arena = {0};
     const struct doc *before = node->known.type == DOC_OBJECT ? &node->known : NULL;
     struct node_doc_facts facts;
-    struct doc body = doc_object(), status;
+    struct doc body = doc_object(), status, skipped;
     char target[TARGET_MAX];
     struct tree tree;
 
@@ -139,7 +141,9 @@ static void on_status_due(void *data)
         node_doc_replace_addresses(&tree, &status);
     }
     (void)tell_volumes(node, &tree, &status);
-    tree_set(&tree, &body, "metadata", node_doc_metadata(&tree));
+    skipped = node_doc_skipped(&tree, node->skipped);
+    tree_set(
+        &tree, &body, "metadata", node_doc_metadata(&tree, node->knows_skipped ? &skipped : NULL));
     tree_set(&tree, &body, "status", status);
     snprintf(target, sizeof target, "/api/v1/nodes/%s/status", node->options.name);
     if (tree.err != ERR_OK || ask(node, "PATCH", target, API_CLIENT_STRATEGIC_PATCH, &body,
@@ -364,6 +368,15 @@ void node_set_isolated(struct node *node, const char *text)
 {
     (void)snprintf(node->isolation, sizeof node->isolation, "%s", text);
     node_hurry(node);
+}
+
+void node_set_skipped_confinement(struct node *node, unsigned steps)
+{
+    if (!node->knows_skipped || steps != node->skipped) {
+        node->knows_skipped = true;
+        node->skipped = steps;
+        node_hurry(node);
+    }
 }
 
 void node_hurry(struct node *node)

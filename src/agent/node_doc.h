@@ -17,6 +17,8 @@
 /* Of the kubelet that it stands for. */
 #define NODE_DOC_VERSION "v" KUBERNETES_VERSION ".0-reckon" RECKON_VERSION
 #define NODE_DOC_NAMESPACE "kube-node-lease"
+/* The annotation that lists the confinement steps which the agent's children had to skip. */
+#define NODE_DOC_SKIPPED "reckon.dev/skipped-confinement"
 
 struct node_doc_facts {
     const char *name;
@@ -38,8 +40,12 @@ struct node_doc_facts {
 /* A new Node, without status. */
 struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts);
 
-/* The metadata that the agent also sets on a Node that it did not create. */
-struct doc node_doc_metadata(struct tree *tree);
+/* The metadata that the agent also sets on a Node that it did not create. `skipped` is from
+ * node_doc_skipped(); NULL leaves that annotation as it is. */
+struct doc node_doc_metadata(struct tree *tree, const struct doc *skipped);
+
+/* The value of NODE_DOC_SKIPPED for the bits of enum confinement_step, or null for none. */
+struct doc node_doc_skipped(struct tree *tree, unsigned steps);
 
 /* Its status. `before` (NULL: none), what the API has, gives times of conditions that did not
  * change. */

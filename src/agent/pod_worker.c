@@ -326,7 +326,7 @@ static void begin_probe(struct pod_worker *worker, uint32_t i, enum pod_spec_pro
         .is_spread = worker->is_adopted && container->is_ready,
         .container_id = container->id,
         .commands = worker->shared.commands,
-        .tls = worker->shared.tls,
+        .probes = worker->shared.probes,
         .address =
             worker->copy->spec.is_host_network ? worker->shared.host_address : worker->life.address,
         .running_ms = wall_ms > container->started_ms ? wall_ms - container->started_ms : 0,

@@ -45,9 +45,9 @@ struct pod_worker_shared {
     const struct service_feed *feed;       /* The cluster's Services; NULL: none are known. */
     const struct host_facts *host;
     const struct pod_admission *gate; /* Which pods are taken in; as it is now. */
-    struct list *orphans;    /* Calls of workers that are gone: for pod_worker_drop_orphans(). */
-    struct list *commands;   /* Of handlers: for handler_commands_free(). */
-    struct tls_context *tls; /* Of handlers, as of handler_options. */
+    struct list *orphans;       /* Calls of workers that are gone: for pod_worker_drop_orphans(). */
+    struct list *commands;      /* Of handlers: for handler_commands_free(). */
+    struct probe_relay *probes; /* Of handlers, as of handler_options. */
     struct device_manager *devices; /* NULL: the node has no devices. */
     /* The workers of the node, one by one; `cursor` is 0 at first. NULL: there are no others. */
     struct pod_worker *(*next_worker)(void *data, uint32_t *cursor);

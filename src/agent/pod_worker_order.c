@@ -529,7 +529,7 @@ void pod_worker_run_hook(struct pod_worker *worker, enum pod_order_kind kind, ui
         .ports = doc_lookup(spec->doc, "ports"),
         .container_id = worker->life.containers[container].id,
         .commands = worker->shared.commands,
-        .tls = worker->shared.tls,
+        .probes = worker->shared.probes,
         .address = worker->life.address,
         .is_hook = true,
         .timeout_ms = HOOK_MAX_MS,

@@ -7,6 +7,7 @@
 #include "agent/agent.h"
 #include "agent/certificates/renewal.h"
 #include "agent/certificates/revocations.h"
+#include "agent/confinement/child_service_linux.h"
 #include "agent/devices/device_plugins_linux.h"
 #include "agent/dns/cluster_dns.h"
 #include "agent/dns/dns_holder_linux.h"
@@ -15,9 +16,11 @@
 #include "agent/images/sources/image_archives_linux.h"
 #include "agent/network/arrivals_linux.h"
 #include "agent/network/bridge_linux.h"
+#include "agent/network/health/health_service.h"
 #include "agent/network/packet_filter_linux.h"
 #include "agent/network/ports/socket_table_linux.h"
 #include "agent/node_doc.h"
+#include "agent/probes/probe_service.h"
 #include "agent/restore/used_volumes.h"
 #include "agent/runtime/cgroup_linux.h"
 #include "agent/runtime/runtime_oci.h"
@@ -88,6 +91,8 @@ struct agent_host {
     struct network *network;
     struct volumes *volumes;
     struct packet_filter *filter;
+    struct dns_launcher *dns_launcher;
+    struct child_service_launcher probe_launcher, health_launcher;
     struct agent *agent;
 };
 
@@ -528,6 +533,15 @@ static enum err make_client(struct agent_host *host, struct error *error)
     return err == ERR_OK ? err : error_set(error, err, "cannot start the agent: %s", err_text(err));
 }
 
+static enum err make_launchers(struct agent_host *host, struct error *error)
+{
+    child_service_launcher_init(
+        &host->probe_launcher, PROBE_SERVICE_NAME, &probe_service_confinement);
+    child_service_launcher_init(
+        &host->health_launcher, HEALTH_SERVICE_NAME, &health_service_confinement);
+    return dns_holder_linux_create(host->options.dir, &host->dns_launcher, error);
+}
+
 static enum err make_agent(struct agent_host *host, struct error *error)
 {
     struct agent_options agent = {.env = host->env,
@@ -551,7 +565,9 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .device_plugins_dir = CSI_ROOT "/" DEVICE_PLUGINS_FOLDER,
         .unsafe_sysctls = host->options.unsafe_sysctls,
         .on_address_needed = serves_dns(host) ? dns_link_linux_set : NULL,
-        .on_sockets_needed = dns_holder_linux_open,
+        .dns_launcher = host->dns_launcher,
+        .probe_launcher = &host->probe_launcher.launcher,
+        .health_launcher = &host->health_launcher.launcher,
         .dns_tcp_port = dns_tcp_port(&host->options),
         .is_asked = arrivals_linux_has,
         .list_sockets = socket_table_linux_list,
@@ -647,6 +663,9 @@ static enum err serve(struct agent_host *host, struct error *error)
     err = make_parts(host, error);
     if (err == ERR_OK) {
         err = make_server(host, error);
+    }
+    if (err == ERR_OK) {
+        err = make_launchers(host, error);
     }
     if (err == ERR_OK) {
         err = make_agent(host, error);
@@ -750,6 +769,9 @@ void agent_host_destroy(struct agent_host **pointer)
     api_servers_destroy(&host->servers);
     node_settings_deinit(&host->settings);
     agent_destroy(&host->agent);
+    dns_holder_linux_destroy(&host->dns_launcher);
+    child_service_launcher_deinit(&host->probe_launcher);
+    child_service_launcher_deinit(&host->health_launcher);
     revocations_destroy(&host->revocations);
     renewal_destroy(&host->renewal);
     api_client_destroy(&host->client);

@@ -14,6 +14,7 @@ import sys
 import threading
 
 from tests.e2e import machine
+from tests.e2e.security import confined_children
 
 PORT = 5000  # The registry's port in the test's network namespace.
 IMAGE = "127.0.0.1:%d/httpd:1" % PORT
@@ -214,6 +215,7 @@ def run(here):
     with open("/etc/resolv.conf", "w", encoding="utf-8") as file:
         file.write("nameserver %s\n" % here.gateway())
     web = look_up(here, pods)
+    confined_children.check(here, IMAGE, SERVER, web)
     answers_without_agent(here, web)
     answers_across_restart(here, web)
     go_on_alone(here, web)

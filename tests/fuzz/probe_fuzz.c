@@ -2,8 +2,10 @@
 /* A probe or hook ends exactly once, whatever its container answers over HTTP or gRPC. The first
  * part is the pod, and the others are the responses (fuzz_world.h). */
 #include "agent/probes/handler.h"
+#include "agent/probes/probe_relay.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "support/confinement/inline_child.h"
 #include "support/fuzzing/fuzz_input.h"
 #include "support/fuzzing/fuzz_world.h"
 
@@ -21,6 +23,7 @@ static void on_ended(void *data, enum err result, const char *text)
 static void run(const struct doc *container, const char *path, struct bytes script)
 {
     struct fuzz_world world;
+    struct inline_child child = {.kind = INLINE_PROBES};
     struct list commands;
     struct handler *handler = NULL;
     unsigned ended = 0;
@@ -44,6 +47,9 @@ static void run(const struct doc *container, const char *path, struct bytes scri
     list_init(&commands);
     world.script = script;
     options.env = world.env;
+    inline_child_init(&child, world.env, "node");
+    CHECK(probe_relay_create(world.env, &child.launcher.child, inline_child_observer(&child),
+              &options.probes) == ERR_OK);
     if (handler_create(&options, &handler) == ERR_OK) {
         CHECK(ended == 0);
         fuzz_world_run(&world, (outcome & 4) != 0 ? TIMEOUT_MS + 1 : 1);
@@ -52,6 +58,9 @@ static void run(const struct doc *container, const char *path, struct bytes scri
         CHECK(ended == 1 || (ended == 0 && doc_lookup(options.doc, "sleep") != NULL));
     }
     handler_destroy(&handler);
+    CHECK(child.failures == 0);
+    probe_relay_destroy(&options.probes);
+    inline_child_deinit(&child);
     handler_commands_free(&commands);
     fuzz_world_deinit(&world);
 }

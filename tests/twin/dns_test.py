@@ -124,6 +124,12 @@ def observe(server, queries, read_metrics):
     facts = {" ".join(query).replace(ZONE, ""): describe(ask(server, *query)) for query in queries}
     for name in ("five" + ZONE, "alias.up.test"):
         facts[name + " first addresses"] = count_favoured(server, name)
+    # The agent's metrics lag. The first increase may be a report that was already on its way.
+    for _ in range(2):
+        before = lab.total(read_metrics(), "coredns_dns_requests_total")
+        ask(server, "five" + ZONE, "A")
+        wait_for("a further query is counted", lambda: lab.total(
+            read_metrics(), "coredns_dns_requests_total") > before, retry_on=())
     metrics = read_metrics()
     for name, label in (("dns_requests_total", 'proto="tcp"'),
                         ("dns_responses_total", 'rcode="SERVFAIL"'),

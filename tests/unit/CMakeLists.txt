@@ -23,7 +23,7 @@ set(counting "_growth$")
 # Tests with a program of their own: they need other link options, use /proc/self/exe, or replace a
 # function.
 string(JOIN "|" separate ${counting} "/(unpack_linux|dns_holder_linux|up_host_linux)$"
-    "^agent/confinement/child_linux$"
+    "^agent/confinement/child(_service)?_linux$"
     "^(security/jwt_faults|agent/network/conntrack_linux|agent/volumes/volume_disk_linux_race)$"
     "^(agent/runtime/watch_linux|agent/shutdown/node_shutdown|base/compression)$")
 # Randomized tests that have passed with many seeds, and take the commit's. The others take it only

@@ -3,9 +3,11 @@
 """Upgrades a cluster with containers: tests/upgrade/nodes.py OLD NEW
 
 The server is upgraded first, then the agents. In between, an old agent restarts against the new
-server and must set up routes to the other node's pods. No container may restart.
+server and must set up routes to the other node's pods. No container may restart. Finally one agent
+is downgraded. Cluster DNS must answer throughout.
 """
 
+import contextlib
 import os
 import shutil
 import signal
@@ -17,6 +19,24 @@ import time
 from tests.e2e import machine
 
 EARLY_S = 10  # Under `reckon up`, a node shuts down if its first agent exits within this time.
+
+# Queries until its input ends, and fails on a refusal or a wrong answer. An old agent answers in
+# its own process, so each of the two that are killed may take one query with it.
+ASK_ALWAYS = r"""
+import select, socket, sys
+client = socket.socket(type=socket.SOCK_DGRAM)
+client.connect(("10.96.0.10", 53))
+answered = lost = 0
+while not select.select([0], [], [], 0.01)[0]:
+    client.send(b"id\1\0\0\1\0\0\0\0\0\0\2ns\3dns\7cluster\5local\0\0\1\0\1")
+    if select.select([client], [], [], 30)[0]:
+        assert socket.inet_aton("10.96.0.10") in client.recv(512)
+        answered += 1
+    else:
+        lost += 1
+print(answered, "queries were answered, and", lost, "lost")
+sys.exit(answered == 0 or lost > 2)
+"""
 
 
 class Upgraded(machine.Machine):
@@ -59,6 +79,15 @@ def forget(here, number, network):
                     network], check=True, timeout=machine.TIMEOUT_S)
 
 
+@contextlib.contextmanager
+def dns_answers(here):
+    with subprocess.Popen(["nsenter", "--net=/proc/%d/ns/net" % here.agent(1), sys.executable,
+                           "-c", ASK_ALWAYS], stdin=subprocess.PIPE) as client:
+        yield
+    if client.returncode != 0:
+        raise SystemExit("cluster DNS has failed")
+
+
 def upgrade(here, old, new, path):
     here.kubectl = machine.kubectls()[-1]
     here.expect_nodes()
@@ -69,7 +98,16 @@ def upgrade(here, old, new, path):
     network = {node["metadata"]["name"]: node["spec"]["podCIDR"] for node in here.get("nodes")}
     here.until(lambda: network["node2"] in routes(here, 1), "node1 knows the way to node2")
     here.until(lambda: time.monotonic() > settled, "the nodes have settled")
+    with dns_answers(here):
+        replace_binaries(here, old, new, path, network)
+        here.expect_nodes()
+        here.expect_pages("v1")
+    if containers(here) != before:
+        raise SystemExit("containers were restarted:\n%s\n%s" % (before, containers(here)))
+    print("%d containers run on as they were" % len(before), flush=True)
 
+
+def replace_binaries(here, old, new, path, network):
     install(new, path)
     restart(here, "server", "server1")
     here.until(lambda: here.applied(1) > 0, "the server answers")
@@ -79,16 +117,12 @@ def upgrade(here, old, new, path):
     here.until(lambda: network["node2"] in routes(here, 1), "the old agent finds the way again")
     print("an agent of the old version works with the new server", flush=True)
 
-    install(new, path)
-    for number in (1, 2):
+    for program, number in ((new, 1), (new, 2), (old, 1)):
+        install(program, path)
         agent = here.agent(number)
         restart(here, "agent", "node%d" % number)
         here.await_new_agent(number, agent)
-    here.expect_nodes()
-    here.expect_pages("v1")
-    if containers(here) != before:
-        raise SystemExit("containers were restarted:\n%s\n%s" % (before, containers(here)))
-    print("%d containers run on as they were" % len(before), flush=True)
+    install(new, path)
 
 
 def main():

@@ -2,6 +2,7 @@
 #include "agent/confinement/child_channel_linux.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -10,6 +11,7 @@
 #include "agent/images/folder_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
+#include "base/beacon.h"
 #include "base/try.h"
 
 enum { TRANSFER_MS = 30000, READY_HEADER_SIZE = 2 };
@@ -20,6 +22,9 @@ union rights {
     struct cmsghdr header;
     char space[CMSG_SPACE(sizeof(int))];
 };
+
+/* How many children have skipped each step. Children are started on several threads. */
+static struct beacon skip_counts[CHAR_BIT];
 
 static enum err await_channel(int channel, short events, uint64_t until_ms)
 {
@@ -157,18 +162,38 @@ enum err child_await_ready(int channel, int timeout_ms, unsigned *out_skipped, s
     struct child_message message;
     enum err err = child_receive(channel, timeout_ms, &message, NULL);
 
-    if (err == ERR_OK && (message.type != CHILD_READY || message.size < READY_HEADER_SIZE ||
-                             message.content[0] >= ERR_COUNT)) {
-        err = ERR_PROTOCOL;
-    }
     if (err != ERR_OK) {
         return error_set(error, err, "the child process did not start: %s", err_text(err));
     }
-    if (message.content[0] != ERR_OK) {
-        return error_set(error, (enum err)message.content[0],
-            "cannot confine the child process: %.*s", (int)(message.size - READY_HEADER_SIZE),
-            (const char *)message.content + READY_HEADER_SIZE);
+    return child_read_ready(
+        message.type, bytes_of(message.content, message.size), out_skipped, error);
+}
+
+enum err child_read_ready(
+    uint8_t type, struct bytes content, unsigned *out_skipped, struct error *error)
+{
+    if (type != CHILD_READY || content.size < READY_HEADER_SIZE || content.base[0] >= ERR_COUNT) {
+        return error_set(
+            error, ERR_PROTOCOL, "the child process did not start: %s", err_text(ERR_PROTOCOL));
     }
-    *out_skipped = message.content[1];
+    if (content.base[0] != ERR_OK) {
+        return error_set(error, (enum err)content.base[0], "cannot confine the child process: %.*s",
+            (int)(content.size - READY_HEADER_SIZE),
+            (const char *)content.base + READY_HEADER_SIZE);
+    }
+    *out_skipped = content.base[1];
+    for (unsigned i = 0; i < CHAR_BIT; i++) {
+        beacon_add(&skip_counts[i], *out_skipped >> i & 1U);
+    }
     return ERR_OK;
+}
+
+unsigned child_skipped_steps(void)
+{
+    unsigned steps = 0;
+
+    for (unsigned i = 0; i < CHAR_BIT; i++) {
+        steps |= beacon_see(&skip_counts[i]) > 0 ? 1U << i : 0;
+    }
+    return steps;
 }

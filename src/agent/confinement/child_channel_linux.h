@@ -47,4 +47,11 @@ void child_confine(const struct confinement *confinement);
 MUST_USE enum err child_await_ready(
     int channel, int timeout_ms, unsigned *out_skipped, struct error *error);
 
+/* Like child_await_ready(), for a child's first message that was received in another way. */
+MUST_USE enum err child_read_ready(
+    uint8_t type, struct bytes content, unsigned *out_skipped, struct error *error);
+
+/* The steps that any child of this process has skipped so far. */
+unsigned child_skipped_steps(void);
+
 #endif

@@ -5,12 +5,11 @@
 #include <stdlib.h>
 
 #include "agent/dns/dns_config.h"
-#include "agent/dns/dns_server.h"
-#include "agent/dns/dns_standby.h"
 #include "agent/dns/dns_store.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { RETRY_MS = 2000, PATH_SIZE = 1024, CONFIG_ARENA_MAX = 8 << 20 };
@@ -19,14 +18,10 @@ struct cluster_dns {
     struct cluster_dns_options options;
     struct dns_table *table;
     struct dns_store *store;
-    struct dns_forwarder *forwarder;
-    /* One forwarder per stub domain, at its slot. They are kept after a reconfiguration,
-     * because queries may be pending. */
-    struct dns_forwarder *stubs[DNS_CONFIG_SLOTS];
+    struct dns_relay *relay; /* NULL if the node runs no server. */
     struct dns_config config;
     struct arena config_arena;
     struct node_resolver *resolver;
-    struct dns_server *server;
     struct env_timer *timer; /* Starts or moves the server. */
     struct service_follower follower;
     struct resolver_facts facts;
@@ -37,48 +32,13 @@ struct cluster_dns {
 
 /* -- The server -------------------------------------------------------------------------------- */
 
-static struct dns_forwarder *on_stub_wanted(void *data, const char *name)
-{
-    struct cluster_dns *names = data;
-    int index = dns_config_find_stub(&names->config, name);
-
-    return index < 0 ? NULL : names->stubs[names->config.stubs[index].slot];
-}
-
-static void on_name_found(void *data, const struct ip *client, const char *name)
-{
-    const struct cluster_dns *names = data;
-
-    if (names->options.on_name_found != NULL && !names->config.hides_lookups) {
-        names->options.on_name_found(names->options.data, client, name);
-    }
-}
-
 static enum err open_server(struct cluster_dns *names, const char *address, struct error *error)
 {
-    struct dns_server_options options = {.env = names->options.env,
-        .table = names->table,
-        .forwarder = names->forwarder,
-        .on_stub_wanted = on_stub_wanted,
-        .on_name_found = on_name_found,
-        .data = names};
     uint16_t port = names->options.port == 0 ? CLUSTER_DNS_PORT : names->options.port;
-    uint16_t tcp_port = names->options.tcp_port == 0 ? port : names->options.tcp_port;
-    char text[ENV_ADDRESS_MAX], tcp_text[ENV_ADDRESS_MAX];
-    enum err err = names->options.on_address_needed(address, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    snprintf(text, sizeof text, "%s:%u", address, port);
-    snprintf(tcp_text, sizeof tcp_text, "%s:%u", address, tcp_port);
-    options.address = text;
-    options.tcp_address = tcp_text;
-    if (names->options.on_sockets_needed != NULL) {
-        err = names->options.on_sockets_needed(
-            options.env, names->options.data_dir, text, tcp_port, error);
-    }
-    return err != ERR_OK ? err : dns_server_create(&options, &names->server, error);
+    TRY(names->options.on_address_needed(address, error));
+    return dns_relay_serve(names->relay, address, port,
+        names->options.tcp_port == 0 ? port : names->options.tcp_port, error);
 }
 
 static void set_resolvers(struct cluster_dns *names);
@@ -88,18 +48,17 @@ static void update_listener(struct cluster_dns *names)
 {
     struct error error = {0};
 
-    if (strcmp(names->facts.server, names->listening) == 0) {
+    if (names->relay == NULL || strcmp(names->facts.server, names->listening) == 0) {
         return;
     }
-    dns_server_destroy(&names->server);
+    dns_relay_stop(names->relay);
     names->listening[0] = '\0';
     set_resolvers(names);
-    if (names->facts.server[0] == '\0' || names->options.on_address_needed == NULL) {
+    if (names->facts.server[0] == '\0') {
         return;
     }
     if (open_server(names, names->facts.server, &error) == ERR_OK) {
         snprintf(names->listening, sizeof names->listening, "%s", names->facts.server);
-        trace(TRACE_INFO, "dns", "serving cluster DNS at %s", dns_server_address(names->server));
         names->has_failed = false;
         return;
     }
@@ -126,19 +85,10 @@ static void on_due(void *data)
 static void use_resolvers(struct cluster_dns *names, const struct dns_resolvers *resolvers)
 {
     struct dns_config config = names->config;
-    enum err err;
 
-    dns_forwarder_set_resolvers(names->forwarder, resolvers->addresses, resolvers->count);
-    if (names->options.on_sockets_needed == NULL) {
-        return;
-    }
     config.upstreams = *resolvers;
-    err = dns_standby_save(
-        names->options.env, names->options.data_dir, dns_table_domain(names->table), &config);
-    if (err != ERR_OK) {
-        trace(TRACE_WARNING, "dns",
-            "cannot write " DNS_STANDBY_FILE ", so queries will wait during a restart: %s",
-            err_text(err));
+    if (names->relay != NULL) {
+        dns_relay_configure(names->relay, &config);
     }
 }
 
@@ -234,29 +184,24 @@ static enum err create_parts(struct cluster_dns *names)
         .behind = options->resolv_behind,
         .on_changed = on_resolver_changed,
         .data = names};
+    struct dns_relay_options relay = {.env = options->env,
+        .launcher = options->launcher,
+        .observer = options->observer,
+        .on_name_found = options->on_name_found,
+        .data = options->data};
     uint8_t seed[SIPHASH_KEY_SIZE];
     char path[PATH_SIZE];
-    enum err err;
 
     env_random(options->env, seed, sizeof seed);
     snprintf(path, sizeof path, "%s/" DNS_STORE_FILE, options->data_dir);
-    err = dns_table_create(
-        seed, options->domain != NULL ? options->domain : CLUSTER_CONFIG_DOMAIN, &names->table);
-    if (err != ERR_OK) {
-        return err;
+    TRY(dns_table_create(
+        seed, options->domain != NULL ? options->domain : CLUSTER_CONFIG_DOMAIN, &names->table));
+    TRY(dns_store_create(options->env, path, names->table, &names->store));
+    if (options->on_address_needed != NULL) {
+        relay.table = names->table;
+        TRY(dns_relay_create(&relay, &names->relay));
     }
-    err = dns_store_create(options->env, path, names->table, &names->store);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = dns_forwarder_create(options->env, &names->forwarder);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = node_resolver_create(&resolver, &names->resolver);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(node_resolver_create(&resolver, &names->resolver));
     return env_timer_create(options->env, on_due, names, &names->timer);
 }
 
@@ -296,13 +241,9 @@ void cluster_dns_destroy(struct cluster_dns **pointer)
         return;
     }
     service_follower_leave(&names->follower);
-    dns_server_destroy(&names->server);
+    dns_relay_destroy(&names->relay);
     env_timer_destroy(&names->timer);
     node_resolver_destroy(&names->resolver);
-    for (size_t i = 0; i < DNS_CONFIG_SLOTS; i++) {
-        dns_forwarder_destroy(&names->stubs[i]);
-    }
-    dns_forwarder_destroy(&names->forwarder);
     arena_deinit(&names->config_arena);
     dns_store_destroy(&names->store);
     dns_table_destroy(&names->table);
@@ -327,24 +268,11 @@ static enum err check_resolvers(
 static enum err prepare_config(struct cluster_dns *names, const struct doc *config_map,
     struct arena *arena, struct dns_config *out_config, struct error *error)
 {
-    enum err err = dns_config_read(
-        GET(config_map, ConfigMap.data), dns_table_domain(names->table), arena, out_config, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    dns_config_assign_slots(out_config, &names->config);
-    err = check_resolvers(names, &out_config->upstreams, error);
-    for (size_t i = 0; err == ERR_OK && i < out_config->stubs_count; i++) {
-        struct dns_forwarder **stub = &names->stubs[out_config->stubs[i].slot];
-
-        err = check_resolvers(names, &out_config->stubs[i].resolvers, error);
-        if (err == ERR_OK && *stub == NULL) {
-            err = dns_forwarder_create_stub(names->forwarder, stub);
-        }
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(dns_config_read(
+        GET(config_map, ConfigMap.data), dns_table_domain(names->table), arena, out_config, error));
+    TRY(check_resolvers(names, &out_config->upstreams, error));
+    for (size_t i = 0; i < out_config->stubs_count; i++) {
+        TRY(check_resolvers(names, &out_config->stubs[i].resolvers, error));
     }
     return dns_table_set_hosts(names->table, out_config->hosts, out_config->hosts_count);
 }
@@ -371,10 +299,6 @@ bool cluster_dns_configure(struct cluster_dns *names, const struct doc *config_m
     names->config = config;
     names->config_arena = arena;
     arena = former;
-    for (size_t i = 0; i < config.stubs_count; i++) {
-        dns_forwarder_set_resolvers(names->stubs[config.stubs[i].slot],
-            config.stubs[i].resolvers.addresses, config.stubs[i].resolvers.count);
-    }
     set_resolvers(names);
     return true;
 }
@@ -391,5 +315,7 @@ const struct resolver_facts *cluster_dns_facts(const struct cluster_dns *names)
 
 void cluster_dns_expose(const struct cluster_dns *names, struct metric_text *text)
 {
-    dns_metrics_write(dns_forwarder_metrics(names->forwarder), text);
+    static const struct dns_metrics none;
+
+    dns_metrics_write(names->relay != NULL ? dns_relay_metrics(names->relay) : &none, text);
 }

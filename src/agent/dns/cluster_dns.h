@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Cluster DNS on a node: connects the record table, the DNS server, the forwarder and the on-disk
- * copy.
+ * Cluster DNS on a node: connects the record table, the DNS server and the on-disk copy. The
+ * server runs in a confined child (child/dns_service.h).
  *
  *   Services, slices ──▶ table ──▶ server at the cluster's DNS address ◀── pods, node
  *                          │              └──▶ the node's resolvers
@@ -18,6 +18,7 @@
 #ifndef AGENT_DNS_CLUSTER_DNS_H
 #define AGENT_DNS_CLUSTER_DNS_H
 
+#include "agent/dns/child/dns_relay.h"
 #include "agent/dns/node_resolver.h"
 #include "agent/dns/resolver_file.h"
 #include "agent/event_recorder.h"
@@ -46,9 +47,8 @@ struct cluster_dns_options {
      * resolv.conf.
      */
     enum err (*on_address_needed)(const char *address, struct error *error);
-    /* Prepare the DNS server's sockets, as dns_holder_linux_open(); NULL: the server binds them. */
-    enum err (*on_sockets_needed)(struct env *env, const char *data_dir, const char *address,
-        uint16_t tcp_port, struct error *error);
+    struct dns_launcher *launcher; /* Required with on_address_needed. */
+    struct child_observer observer;
     struct event_recorder *recorder; /* NULL: no Events. */
     /* Optional. Called when a client resolves a cluster name over UDP, unless the ConfigMap
      * disables reportLookups. */

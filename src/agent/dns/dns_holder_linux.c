@@ -6,29 +6,43 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <signal.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "agent/dns/dns_standby.h"
+#include "agent/confinement/child_service_linux.h"
+#include "agent/dns/child/dns_service.h"
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_address.h"
-#include "base/env_posix.h"
-#include "base/env_posix_inherit.h"
 #include "base/trace.h"
 
 #define SOCKET_NAME "dns.sock"
 #define NEW_SOCKET_NAME "dns.sock.new"
+#define OBSOLETE_FILE "dns.json" /* Written by 0.8.0. */
 
-/* The holder's descriptors, numbered from FIRST_FD. AGENT is a pidfd. */
-enum { UDP, TCP, CONTROL, AGENT, FDS };
+/* The holder's descriptors, numbered from FIRST_FD. AGENT and SERVICE are pidfds. */
+enum { UDP, TCP, CONTROL, AGENT, LIFELINE, SERVICE, FDS };
 enum { SOCKETS = 2, FIRST_FD = 3, QUEUE_SIZE = 4 << 20, REPLY_TIMEOUT_S = 2 };
+enum { EXIT_TIMEOUT_MS = 1000 };
+
+struct launcher {
+    struct dns_launcher base;
+    const char *data_dir;
+    int dir;
+    int sockets[SOCKETS];
+    int previous; /* The connection to an earlier agent's holder, until that is dismissed. */
+    int lifeline;
+    struct child service, holder;
+    bool is_held; /* `holder` is that of `service`. */
+};
 
 union rights {
     struct cmsghdr header;
@@ -45,11 +59,12 @@ static void limit_wait(int fd)
 
 /* -- The holder -------------------------------------------------------------------------------- */
 
-/* True once the client has confirmed that this holder is no longer needed. */
+/* True once the client has confirmed that this holder is no longer needed. The connection then
+ * stays open until the holder exits. */
 static bool hand_over(void)
 {
     static const int sockets[SOCKETS] = {FIRST_FD + UDP, FIRST_FD + TCP};
-    AUTO(folder_close) int client = accept4(FIRST_FD + CONTROL, NULL, NULL, SOCK_CLOEXEC);
+    int client = accept4(FIRST_FD + CONTROL, NULL, NULL, SOCK_CLOEXEC);
     char byte = 0;
     struct iovec part = {.iov_base = &byte, .iov_len = 1};
     union rights rights = {.space = {0}};
@@ -60,68 +75,27 @@ static bool hand_over(void)
     rights.header.cmsg_type = SCM_RIGHTS;
     rights.header.cmsg_len = CMSG_LEN(sizeof sockets);
     memcpy(CMSG_DATA(&rights.header), sockets, sizeof sockets);
-    return client >= 0 && sendmsg(client, &message, MSG_NOSIGNAL) == 1 &&
-           recv(client, &byte, 1, 0) == 1;
-}
-
-static void read_address(int fd, char out_address[ENV_ADDRESS_MAX])
-{
-    struct sockaddr_in at = {0};
-    socklen_t size = sizeof at;
-    char host[INET_ADDRSTRLEN] = "";
-
-    (void)getsockname(fd, (struct sockaddr *)&at, &size);
-    (void)inet_ntop(AF_INET, &at.sin_addr, host, sizeof host);
-    (void)snprintf(out_address, ENV_ADDRESS_MAX, "%s:%u", host, ntohs(at.sin_port));
-}
-
-/* Exit the standby server when the holder exits. This runs between two loop iterations, so every
- * query that was read has been answered or forwarded. */
-static void on_holder_exited(void *data, enum err result, struct bytes chunk)
-{
-    (void)data, (void)result, (void)chunk;
-    _exit(0);
-}
-
-_Noreturn static void run_standby(const char *data_dir, int holder)
-{
-    char address[ENV_ADDRESS_MAX], tcp_address[ENV_ADDRESS_MAX];
-    struct dns_standby *standby;
-    struct env_stream *stream;
-    struct env *env;
-
-    (void)close(FIRST_FD + CONTROL);
-    read_address(FIRST_FD + UDP, address);
-    read_address(FIRST_FD + TCP, tcp_address);
-    if (env_posix_create(&env) != ERR_OK || env_adopt(env, holder, &stream) != ERR_OK) {
-        _exit(1);
+    if (client < 0 || sendmsg(client, &message, MSG_NOSIGNAL) != 1 ||
+        recv(client, &byte, 1, 0) != 1) {
+        folder_close(&client);
+        return false;
     }
-    env_stream_read_start(stream, on_holder_exited, NULL);
-    env_posix_inherit_add(env, SOCK_DGRAM, FIRST_FD + UDP);
-    env_posix_inherit_add(env, SOCK_STREAM, FIRST_FD + TCP);
-    if (dns_standby_create(env, data_dir, address, tcp_address, &standby) == ERR_OK) {
-        env_posix_run(env);
-    }
-    _exit(1);
+    return true;
 }
 
-/* The standby server is a child process, so the sockets stay open even if it crashes. It exits with
- * the holder. */
-static void start_standby(const char *data_dir)
+/* The service exits by itself when the lifeline ends, unless it hangs or is compromised. */
+static void end_service(void)
 {
-    int ends[2];
-
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) != 0) {
-        return;
+    for (int i = 0; i < FDS; i++) {
+        if (i != SERVICE) {
+            (void)close(FIRST_FD + i);
+        }
     }
-    if (fork() == 0) {
-        (void)close(ends[0]);
-        run_standby(data_dir, ends[1]);
-    }
-    (void)close(ends[1]);
+    (void)poll(&(struct pollfd){.fd = FIRST_FD + SERVICE, .events = POLLIN}, 1, EXIT_TIMEOUT_MS);
+    (void)syscall(SYS_pidfd_send_signal, FIRST_FD + SERVICE, SIGKILL, NULL, 0);
 }
 
-_Noreturn void dns_holder_linux_run(const char *data_dir)
+_Noreturn void dns_holder_linux_run(void)
 {
     struct pollfd fds[] = {
         {.fd = FIRST_FD + CONTROL, .events = POLLIN}, {.fd = FIRST_FD + AGENT, .events = POLLIN}};
@@ -135,9 +109,9 @@ _Noreturn void dns_holder_linux_run(const char *data_dir)
         }
         if (fds[1].revents != 0) {
             fds[1].fd = -1;
-            start_standby(data_dir);
         }
     }
+    end_service();
     _exit(0);
 }
 
@@ -239,7 +213,7 @@ static bool ensure_bound(int *fd, int type, const struct sockaddr_in *at)
 
 /* Spawn the holder with `fds`. Returns 0 or an errno value. The descriptors are first copied to
  * higher numbers, so that one dup2() cannot overwrite the source of the next. */
-static int spawn(const char *data_dir, const int fds[FDS])
+static int spawn(const char *data_dir, const int fds[FDS], pid_t *out_pid)
 {
     char name[] = DNS_HOLDER_NAME, path[PATH_MAX];
     char *const args[] = {name, path, NULL};
@@ -247,7 +221,6 @@ static int spawn(const char *data_dir, const int fds[FDS])
     posix_spawnattr_t attributes;
     int copies[FDS];
     int code = 0;
-    pid_t pid;
 
     if (realpath(data_dir, path) == NULL) {
         return errno;
@@ -265,7 +238,7 @@ static int spawn(const char *data_dir, const int fds[FDS])
         code = posix_spawn_file_actions_addopen(&actions, i, "/dev/null", O_RDWR, 0);
     }
     if (code == 0) {
-        code = posix_spawn(&pid, "/proc/self/exe", &actions, &attributes, args, environ);
+        code = posix_spawn(out_pid, "/proc/self/exe", &actions, &attributes, args, environ);
     }
     for (int i = 0; i < FDS; i++) {
         folder_close(&copies[i]);
@@ -277,32 +250,41 @@ static int spawn(const char *data_dir, const int fds[FDS])
 
 /* Start a holder with a new control socket. Returns 0 or an errno value. The socket is renamed into
  * place last, so the previous holder stays reachable until the new one runs. */
-static int start_holder(const char *data_dir, int dir, const int sockets[SOCKETS])
+static int start_holder(const struct launcher *self, struct child *out_holder)
 {
-    const struct sockaddr_un at = address_in(dir, NEW_SOCKET_NAME);
+    const struct sockaddr_un at = address_in(self->dir, NEW_SOCKET_NAME);
     AUTO(folder_close) int control = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     AUTO(folder_close) int agent = (int)syscall(SYS_pidfd_open, getpid(), 0);
+    AUTO(folder_close) int service = (int)syscall(SYS_pidfd_open, self->service.pid, 0);
+    const int fds[FDS] = {
+        self->sockets[UDP], self->sockets[TCP], control, agent, self->lifeline, service};
     int code;
 
-    if (control < 0 || agent < 0) {
+    if (control < 0 || agent < 0 || service < 0) {
         return errno;
     }
-    (void)unlinkat(dir, NEW_SOCKET_NAME, 0);
+    (void)unlinkat(self->dir, NEW_SOCKET_NAME, 0);
     if (bind(control, (const struct sockaddr *)&at, sizeof at) != 0 ||
-        fchmodat(dir, NEW_SOCKET_NAME, 0600, 0) != 0 || listen(control, 1) != 0) {
+        fchmodat(self->dir, NEW_SOCKET_NAME, 0600, 0) != 0 || listen(control, 1) != 0) {
         return errno;
     }
-    code = spawn(data_dir, (const int[FDS]){sockets[UDP], sockets[TCP], control, agent});
-    return code == 0 && renameat(dir, NEW_SOCKET_NAME, dir, SOCKET_NAME) != 0 ? errno : code;
+    code = spawn(self->data_dir, fds, &out_holder->pid);
+    if (code == 0 && renameat(self->dir, NEW_SOCKET_NAME, self->dir, SOCKET_NAME) != 0) {
+        return errno;
+    }
+    return code;
 }
 
-enum err dns_holder_linux_open(struct env *env, const char *data_dir, const char *address,
-    uint16_t tcp_port, struct error *error)
+static struct launcher *self_of(struct child_launcher *launcher)
 {
-    AUTO(folder_close) int dir = open(data_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    AUTO(folder_close) int previous = -1;
+    return LIST_ITEM(launcher, struct launcher, base.child);
+}
+
+static enum err open_sockets(
+    struct dns_launcher *launcher, const char *address, uint16_t tcp_port, struct error *error)
+{
+    struct launcher *self = self_of(&launcher->child);
     struct sockaddr_in at = {.sin_family = AF_INET}, tcp_at;
-    int sockets[SOCKETS] = {-1, -1};
     char host[ENV_HOST_MAX];
     uint16_t port;
     int code;
@@ -314,27 +296,117 @@ enum err dns_holder_linux_open(struct env *env, const char *data_dir, const char
     at.sin_port = htons(port);
     tcp_at = at;
     tcp_at.sin_port = htons(tcp_port);
-    previous = take_over(dir, sockets);
-    if (!ensure_bound(&sockets[UDP], SOCK_DGRAM, &at) ||
-        !ensure_bound(&sockets[TCP], SOCK_STREAM, &tcp_at)) {
-        code = errno;
-        folder_close(&sockets[UDP]);
-        folder_close(&sockets[TCP]);
-        return error_set(error, err_from_errno(code),
-            "cannot listen on UDP port %u and TCP port %u of %s: %s", port, tcp_port, host,
-            strerrordesc_np(code));
+    if (self->sockets[UDP] < 0) {
+        self->previous = take_over(self->dir, self->sockets);
     }
-    code = start_holder(data_dir, dir, sockets);
-    if (code == 0) {
-        dismiss(previous);
-    } else {
+    if (ensure_bound(&self->sockets[UDP], SOCK_DGRAM, &at) &&
+        ensure_bound(&self->sockets[TCP], SOCK_STREAM, &tcp_at)) {
+        return ERR_OK;
+    }
+    code = errno;
+    folder_close(&self->sockets[UDP]);
+    folder_close(&self->sockets[TCP]);
+    folder_close(&self->previous);
+    return error_set(error, err_from_errno(code),
+        "cannot listen on UDP port %u and TCP port %u of %s: %s", port, tcp_port, host,
+        strerrordesc_np(code));
+}
+
+static enum err start_service(struct child_launcher *launcher, struct env *env,
+    struct env_stream **out_stream, struct error *error)
+{
+    struct launcher *self = self_of(launcher);
+    int ends[2], fds[DNS_SERVICE_FDS];
+    const struct child_options options = {
+        .name = launcher->name, .fds = fds, .fd_count = DNS_SERVICE_FDS};
+    enum err err;
+
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return folder_fail(error, "start", launcher->name);
+    }
+    folder_close(&self->lifeline);
+    self->lifeline = ends[1];
+    fds[DNS_SERVICE_UDP] = self->sockets[UDP];
+    fds[DNS_SERVICE_TCP] = self->sockets[TCP];
+    fds[DNS_SERVICE_LIFELINE] = ends[0];
+    self->is_held = false;
+    err = child_service_spawn(&options, env, &self->service, out_stream, error);
+    folder_close(&ends[0]);
+    return err;
+}
+
+static int stop_service(struct child_launcher *launcher)
+{
+    return child_stop(&self_of(launcher)->service);
+}
+
+/* The previous service has answered until now, and keeps its holder until ours runs. */
+static void on_serving(struct dns_launcher *launcher)
+{
+    struct launcher *self = self_of(&launcher->child);
+    struct child holder = {.channel = -1};
+    int code = start_holder(self, &holder);
+
+    dismiss(self->previous);
+    folder_close(&self->previous);
+    (void)unlinkat(self->dir, OBSOLETE_FILE, 0);
+    if (code != 0) {
+        (void)child_stop(&holder);
         trace(TRACE_WARNING, "dns",
             "cannot start the socket holder, so queries will be refused during a restart: %s",
             strerrordesc_np(code));
+        return;
     }
-    env_posix_inherit_add(env, SOCK_DGRAM, sockets[UDP]);
-    env_posix_inherit_add(env, SOCK_STREAM, sockets[TCP]);
+    (void)child_stop(&self->holder);
+    self->holder = holder;
+    self->is_held = true;
+}
+
+enum err dns_holder_linux_create(
+    const char *data_dir, struct dns_launcher **out_launcher, struct error *error)
+{
+    int dir = open(data_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    struct launcher *self;
+
+    if (dir < 0) {
+        return folder_fail(error, "open", data_dir);
+    }
+    self = malloc(sizeof *self);
+    if (self == NULL) {
+        folder_close(&dir);
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    *self = (struct launcher){
+        .base = {.child = {.name = DNS_SERVICE_NAME, .start = start_service, .stop = stop_service},
+            .open_sockets = open_sockets,
+            .on_serving = on_serving},
+        .data_dir = data_dir,
+        .dir = dir,
+        .sockets = {-1, -1},
+        .previous = -1,
+        .lifeline = -1};
+    *out_launcher = &self->base;
     return ERR_OK;
+}
+
+void dns_holder_linux_destroy(struct dns_launcher **launcher)
+{
+    struct launcher *self;
+
+    if (*launcher == NULL) {
+        return;
+    }
+    self = self_of(&(*launcher)->child);
+    if (!self->is_held) {
+        (void)child_stop(&self->service);
+    }
+    folder_close(&self->sockets[UDP]);
+    folder_close(&self->sockets[TCP]);
+    folder_close(&self->previous);
+    folder_close(&self->lifeline);
+    folder_close(&self->dir);
+    free(self);
+    *launcher = NULL;
 }
 
 void dns_holder_linux_stop(const char *data_dir)
@@ -344,6 +416,9 @@ void dns_holder_linux_stop(const char *data_dir)
     AUTO(folder_close) int holder = take_over(dir, sockets);
 
     dismiss(holder);
+    if (holder >= 0) {
+        (void)!recv(holder, &(char){0}, 1, 0); /* Wait for its exit. */
+    }
     folder_close(&sockets[UDP]);
     folder_close(&sockets[TCP]);
     (void)unlinkat(dir, SOCKET_NAME, 0);

@@ -1,37 +1,44 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The socket holder: a process that keeps the DNS server's UDP and TCP sockets open while the agent
- * restarts. Until the next agent takes over, a child process of it answers (dns_standby.h). If that
- * cannot start, the kernel queues the queries for the next agent.
+ * The launcher of the DNS service (child/dns_service.h), and the socket holder.
+ *
+ * The service goes on answering while the agent restarts. It cannot accept connections on a Unix
+ * socket, and must not be trusted to. So each service has a holder: a process that reads no query,
+ * keeps the UDP and TCP sockets open, and hands them to the next agent.
  *
  *   agent ──connects to DATA/dns.sock──▶ previous holder ──both sockets (SCM_RIGHTS)──▶ agent
- *   agent ──starts its own holder, then sends one byte──▶ previous holder exits
+ *   agent ──starts its service and holder, then sends one byte──▶ previous holder exits
  *
  * Agents of different releases use this exchange during an upgrade, so it must not change.
  *
- * Owner    nobody: a holder exits when it is replaced, or DNS_HOLDER_LINGER_MS after its agent.
+ * A service exits when its agent and its holder have both closed a pipe, the lifeline.
+ *
+ * Owner    the launcher: create/destroy. A holder has no owner: it ends its service and exits when
+ *          it is replaced, or DNS_HOLDER_LINGER_MS after its agent.
  * Thread   loop thread; blocks briefly.
  * Limit    IPv4.
  */
 #ifndef AGENT_DNS_DNS_HOLDER_LINUX_H
 #define AGENT_DNS_DNS_HOLDER_LINUX_H
 
-#include "base/env.h"
+#include "agent/dns/child/dns_relay.h"
 
 #define DNS_HOLDER_NAME "reckon-dns" /* Its argv[0]. */
 #define DNS_HOLDER_LINGER_MS 30000
 
-/* Get a UDP socket for `address` ("10.96.0.10:53") and a TCP socket for `tcp_port` of the same IP,
- * from the previous holder or by binding them. Then start a new holder and pass the sockets to
- * `env` (env_posix_inherit.h). Failure to start the holder is only logged. Fails with ERR_INVALID
- * or an error of bind(2). */
-MUST_USE enum err dns_holder_linux_open(struct env *env, const char *data_dir, const char *address,
-    uint16_t tcp_port, struct error *error);
+/* `data_dir` must outlive the launcher. A failure to start a holder is only logged. */
+MUST_USE enum err dns_holder_linux_create(
+    const char *data_dir, struct dns_launcher **out_launcher, struct error *error);
+
+/* Frees `*launcher` and sets it to NULL. It may already be NULL. A service that has a holder keeps
+ * running. */
+void dns_holder_linux_destroy(struct dns_launcher **launcher);
 
 /* Tell the holder to exit, if there is one. */
 void dns_holder_linux_stop(const char *data_dir);
 
-/* The holder's program: main() calls it with argv[1] if argv[0] is DNS_HOLDER_NAME. */
-_Noreturn void dns_holder_linux_run(const char *data_dir);
+/* The holder's program: main() calls it if argv[0] is DNS_HOLDER_NAME. argv[1] is the data
+ * directory, for ps. */
+_Noreturn void dns_holder_linux_run(void);
 
 #endif

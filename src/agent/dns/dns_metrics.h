@@ -33,8 +33,8 @@ struct dns_metrics {
     uint64_t cache_hits, cache_misses;
     uint64_t rejected;   /* Queries beyond a forwarder's limits. */
     uint64_t unanswered; /* Queries to which no resolver replied. */
-    struct dns_upstream_metrics upstreams[DNS_METRICS_UPSTREAMS_MAX];
     size_t upstreams_count;
+    struct dns_upstream_metrics upstreams[DNS_METRICS_UPSTREAMS_MAX]; /* Must be last. */
 };
 
 /* Find or add the metrics of a resolver. */

@@ -45,7 +45,7 @@ static uint64_t checksum(struct bytes bytes)
     return siphash(key, bytes);
 }
 
-static enum err write_change(struct buffer *buffer, const struct dns_record *record, bool is_there)
+enum err dns_store_encode(struct buffer *buffer, const struct dns_record *record, bool is_there)
 {
     const struct dns_value *value = &record->value;
     struct pack_writer writer;
@@ -114,7 +114,7 @@ static bool read_change(struct pack_reader *reader, struct dns_zone *zone)
     return !is_there || record != NULL || dns_zone_add(zone, name, &value, &record) == ERR_OK;
 }
 
-static bool read_block(struct bytes block, struct dns_zone *zone)
+bool dns_store_apply(struct bytes block, struct dns_zone *zone)
 {
     struct pack_reader reader;
 
@@ -138,7 +138,7 @@ size_t dns_store_decode(struct bytes file, struct dns_zone *zone)
         size_t size = bytes_get_u32(file.base + at);
         struct bytes block = bytes_of(file.base + at + HEADER_SIZE, size);
         if (size > file.size - at - HEADER_SIZE ||
-            checksum(block) != bytes_get_u64(file.base + at + 4) || !read_block(block, zone)) {
+            checksum(block) != bytes_get_u64(file.base + at + 4) || !dns_store_apply(block, zone)) {
             break;
         }
         at += HEADER_SIZE + size;
@@ -183,7 +183,7 @@ static enum err write_whole(struct dns_store *store)
     err = begin_block(buffer);
     while (
         err == ERR_OK && map_next(&dns_table_zone(store->table)->records, &cursor, &key, &record)) {
-        err = write_change(buffer, record, true);
+        err = dns_store_encode(buffer, record, true);
     }
     if (err != ERR_OK) {
         return err;
@@ -249,7 +249,7 @@ static void on_changed(void *data, const struct dns_record *record, bool is_ther
         env_timer_start(store->timer, DNS_STORE_DELAY_MS, 0);
     }
     if (err == ERR_OK) {
-        err = write_change(&store->pending, record, is_there);
+        err = dns_store_encode(&store->pending, record, is_there);
     }
     if (err != ERR_OK) {
         store->size = 0; /* A change was lost, so rewrite the file. */
@@ -297,14 +297,6 @@ static enum err restore(struct dns_store *store)
     return err;
 }
 
-enum err dns_store_load(struct env *env, const char *path, struct dns_table *table)
-{
-    struct dns_store store = {.env = env, .table = table};
-
-    snprintf(store.path, sizeof store.path, "%s", path);
-    return restore(&store);
-}
-
 static enum err start(struct dns_store *store, struct env *env)
 {
     enum err err = env_timer_create(env, on_due, store, &store->timer);
@@ -341,7 +333,7 @@ enum err dns_store_create(
         dns_store_destroy(&store);
         return err;
     }
-    dns_table_set_listener(table, on_changed, store);
+    dns_table_set_listener(table, DNS_TABLE_STORE, on_changed, store);
     *out_store = store;
     return ERR_OK;
 }
@@ -354,7 +346,7 @@ void dns_store_destroy(struct dns_store **pointer)
     if (store == NULL) {
         return;
     }
-    dns_table_set_listener(store->table, NULL, NULL);
+    dns_table_set_listener(store->table, DNS_TABLE_STORE, NULL, NULL);
     env_timer_destroy(&store->timer);
     if (store->worker != NULL) {
         on_due(store); /* Changes are lost if the worker is busy; the file is only a cache. */

@@ -33,14 +33,19 @@ struct dns_store;
 MUST_USE enum err dns_store_create(
     struct env *env, const char *path, struct dns_table *table, struct dns_store **out_store);
 
-/* Load the saved records into the table, without saving later changes. */
-MUST_USE enum err dns_store_load(struct env *env, const char *path, struct dns_table *table);
-
 /* Wait for pending writes, free the store and set the pointer to NULL. It may already be NULL. */
 void dns_store_destroy(struct dns_store **store);
 
 /* Decode a file into an empty zone, up to the first corrupt block. Returns the number of valid
  * bytes. */
 size_t dns_store_decode(struct bytes file, struct dns_zone *zone);
+
+/* Append one change to the content of a block. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err dns_store_encode(
+    struct buffer *buffer, const struct dns_record *record, bool is_there);
+
+/* Apply the content of a block. Returns false at a change that is malformed or cannot be applied.
+ */
+bool dns_store_apply(struct bytes block, struct dns_zone *zone);
 
 #endif

@@ -47,6 +47,10 @@ struct dns_table {
     struct record_set restored;
     uint32_t restored_capacity;
     uint32_t serial;
+    struct {
+        void (*on_changed)(void *data, const struct dns_record *record, bool is_there);
+        void *data;
+    } listeners[DNS_TABLE_LISTENERS];
 };
 
 /* -- Record sets ------------------------------------------------------------------------------- */
@@ -595,11 +599,24 @@ void dns_table_destroy(struct dns_table **pointer)
     free(table);
 }
 
-void dns_table_set_listener(struct dns_table *table,
+static void on_zone_changed(void *data, const struct dns_record *record, bool is_there)
+{
+    const struct dns_table *table = data;
+
+    for (size_t i = 0; i < DNS_TABLE_LISTENERS; i++) {
+        if (table->listeners[i].on_changed != NULL) {
+            table->listeners[i].on_changed(table->listeners[i].data, record, is_there);
+        }
+    }
+}
+
+void dns_table_set_listener(struct dns_table *table, enum dns_table_listener listener,
     void (*on_changed)(void *data, const struct dns_record *record, bool is_there), void *data)
 {
-    table->zone.on_changed = on_changed;
-    table->zone.data = data;
+    table->listeners[listener].on_changed = on_changed;
+    table->listeners[listener].data = data;
+    table->zone.on_changed = on_zone_changed;
+    table->zone.data = table;
 }
 
 enum err dns_table_restore(struct dns_table *table, const char *name, const struct dns_value *value)
@@ -655,4 +672,14 @@ const struct dns_value *dns_table_authority(const struct dns_table *table)
 uint32_t dns_table_serial(const struct dns_table *table)
 {
     return table->serial;
+}
+
+struct dns_zone *dns_table_edit(struct dns_table *table)
+{
+    return &table->zone;
+}
+
+void dns_table_set_serial(struct dns_table *table, uint32_t serial)
+{
+    table->serial = serial;
 }

@@ -63,8 +63,10 @@ const char *dns_table_domain(const struct dns_table *table);
 /* The SOA record of the domain. */
 const struct dns_value *dns_table_authority(const struct dns_table *table);
 
+enum dns_table_listener { DNS_TABLE_STORE, DNS_TABLE_RELAY, DNS_TABLE_LISTENERS };
+
 /* Call `on_changed` for each record that is added or removed from now on, as in dns_zone. */
-void dns_table_set_listener(struct dns_table *table,
+void dns_table_set_listener(struct dns_table *table, enum dns_table_listener listener,
     void (*on_changed)(void *data, const struct dns_record *record, bool is_there), void *data);
 
 /*
@@ -83,5 +85,9 @@ void dns_table_server(const struct dns_table *table, char out_address[DNS_ADDRES
 
 /* The number of changes so far. */
 uint32_t dns_table_serial(const struct dns_table *table);
+
+/* For a copy of another table, which gets that one's records and serial number, and no objects. */
+struct dns_zone *dns_table_edit(struct dns_table *table);
+void dns_table_set_serial(struct dns_table *table, uint32_t serial);
 
 #endif

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/network/health_ports.h"
+#include "agent/network/health/health_relay.h"
 #include "agent/network/rule_table.h"
 #include "agent/network/service_plan.h"
 #include "base/auto.h"
@@ -43,7 +43,7 @@ struct local {
 
 struct service_proxy {
     struct table_sync *keepers[SERVICE_RULES_FAMILIES];
-    struct health_ports *health;
+    struct health_relay *health;
     struct bytes node;
     struct env_timer *timer, *retry;
     struct warning_sink sink;
@@ -142,6 +142,11 @@ static bool is_healthy(void *data)
            (proxy->keepers[1] == NULL || !table_sync_is_failing(proxy->keepers[1]));
 }
 
+void service_proxy_set_health(struct service_proxy *proxy, struct health_relay *health)
+{
+    proxy->health = health;
+}
+
 void service_proxy_serve_health(struct service_proxy *proxy, const struct doc *node)
 {
     struct health_ports_node status = {.port = HEALTH_PORT,
@@ -152,7 +157,7 @@ void service_proxy_serve_health(struct service_proxy *proxy, const struct doc *n
     FOR_EACH (taint, GET_LIST(node, Node.spec.taints)) {
         status.is_leaving |= TEXT_IS(taint, Taint.key, "ToBeDeletedByClusterAutoscaler");
     }
-    health_ports_set_node(proxy->health, &status);
+    health_relay_set_node(proxy->health, &status);
 }
 
 /* Update the health check port for external load balancers. Only Services with
@@ -165,9 +170,9 @@ static void update_health_port(
 
     if (port < 1 || port > UINT16_MAX ||
         !TEXT_IS(spec, ServiceSpec.externalTrafficPolicy, "Local")) {
-        health_ports_set(proxy->health, key, 0, 0);
+        health_relay_set(proxy->health, key, 0, 0);
     } else {
-        health_ports_set(proxy->health, key, (uint16_t)port, count);
+        health_relay_set(proxy->health, key, (uint16_t)port, count);
     }
 }
 
@@ -519,12 +524,8 @@ void service_proxy_begin(struct service_proxy *proxy)
 
 static enum err start(struct service_proxy *proxy, struct env *env)
 {
-    enum err err = health_ports_create(env, &proxy->health);
+    enum err err = env_timer_create(env, on_timer_expired, proxy, &proxy->timer);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_timer_create(env, on_timer_expired, proxy, &proxy->timer);
     if (err != ERR_OK) {
         return err;
     }
@@ -580,7 +581,6 @@ void service_proxy_destroy(struct service_proxy **pointer)
     }
     map_deinit(&proxy->members);
     map_deinit(&proxy->locals);
-    health_ports_destroy(&proxy->health);
     env_timer_destroy(&proxy->timer);
     env_timer_destroy(&proxy->retry);
     free(proxy);

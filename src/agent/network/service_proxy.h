@@ -22,6 +22,7 @@
 #include "agent/network/warning_sink.h"
 #include "base/doc.h"
 
+struct health_relay;
 struct service_proxy;
 
 /* The node's name and the tables, one per IP family, must outlive the proxy. The second table is
@@ -56,6 +57,10 @@ void service_proxy_set_slice(
 
 /* Set the node's zone for topology hints. The string is copied. */
 void service_proxy_set_zone(struct service_proxy *balancer, struct bytes zone);
+
+/* Serve health ports through `health`, which is destroyed together with the proxy. Without this
+ * call, there are none. */
+void service_proxy_set_health(struct service_proxy *balancer, struct health_relay *health);
 
 /* Serve kube-proxy's health port. Call again when the Node changes. */
 void service_proxy_serve_health(struct service_proxy *balancer, const struct doc *node);

@@ -250,6 +250,7 @@ enum err service_source_create(
         service_proxy_include_dns(source->balancer);
     }
     reserve_machines(source);
+    service_proxy_set_health(source->balancer, options->health);
     service_proxy_set_sink(
         source->balancer, (struct warning_sink){on_service_refused, options->recorder});
     source->follower = (struct service_follower){.on_service_changed = on_service_changed,

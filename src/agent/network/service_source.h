@@ -17,6 +17,7 @@
 #include "agent/network/service_feed.h"
 #include "schema/config/cluster_config.h"
 
+struct health_relay;
 struct metric_text;
 struct service_source;
 
@@ -29,6 +30,7 @@ struct service_source_options {
     const char *node;                /* The node's name. */
     const char *bridge;              /* The name of the pod bridge. */
     struct event_recorder *recorder; /* Outlives the source; NULL: no Events. */
+    struct health_relay *health;     /* NULL: no health ports. */
     uint16_t port;                   /* The agent's listening port. */
     /* Another program implements Services or NetworkPolicies, respectively. */
     bool leaves_services, leaves_policies;

@@ -16,11 +16,11 @@
 #include "agent/runtime/runtime.h"
 #include "base/doc.h"
 #include "base/env.h"
-#include "security/tls.h"
 
 #define HANDLER_TEXT_MAX 1024
 
 struct handler;
+struct probe_relay;
 
 /* ERR_OK: it succeeded; ERR_CANCELED: it could not be run, which says nothing of the
  * container; else `text` is what an event says: "HTTP probe failed with statuscode:
@@ -35,9 +35,9 @@ struct handler_options {
     const struct doc *variables; /* The container's `env`, for exec probes; NULL: none. */
     bool is_hook; /* Any HTTP response is a success, and commands are not expanded. */
     const char *container_id;
-    const char *address;     /* The pod's. */
-    struct tls_context *tls; /* For HTTPS, as a client of whatever certificate is shown. */
-    struct list *commands;   /* Those that run in containers; outlives their handlers. */
+    const char *address;        /* The pod's. */
+    struct probe_relay *probes; /* Runs network actions. NULL: they cannot be run. */
+    struct list *commands;      /* Those that run in containers; outlives their handlers. */
     uint64_t timeout_ms;
     handler_ended_fn on_ended;
     void *data;

@@ -93,7 +93,7 @@ static void look(struct prober *prober)
         .container_id = prober->container_id,
         .address = prober->address,
         .commands = prober->options.commands,
-        .tls = prober->options.tls,
+        .probes = prober->options.probes,
         .timeout_ms = number_of(prober->options.doc, "timeoutSeconds", TIMEOUT_S) * 1000,
         .on_ended = on_ended,
         .data = prober};

@@ -34,7 +34,7 @@ struct prober_options {
     bool is_spread;              /* If it is overdue, begin at a random point of the period. */
     const char *container_id;    /* Copied. */
     struct list *commands;       /* As of handler_options, as the next one. */
-    struct tls_context *tls;
+    struct probe_relay *probes;
     const char *address;          /* Copied. */
     uint64_t running_ms;          /* For how long the container has been running. */
     struct prober_counts *counts; /* Counts each call of on_probed; may be NULL. */

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
+#include "cli/doctor/confinement_check.h"
 #include "cli/doctor/controller_check.h"
 #include "cli/doctor/credential_check.h"
 #include "cli/doctor/doctor_machine_linux.h"
@@ -290,6 +291,7 @@ struct nodes {
     char isolated[NAMES_SHOWN_MAX]; /* The name of one node without a network. */
     char cause[NAMES_SHOWN_MAX];    /* Its NetworkUnavailable message. */
     uint32_t addressed_count;       /* Nodes that have reported an address. */
+    struct confinement_check confinement;
 };
 
 static enum err on_node(void *data, const struct state_record *record, struct error *error)
@@ -308,6 +310,7 @@ static enum err on_node(void *data, const struct state_record *record, struct er
         return err;
     }
     nodes->count++;
+    confinement_check_add(&nodes->confinement, key.name, &node);
     nodes->addressed_count += GET_COUNT(&node, Node.status.addresses) > 0;
     unavailable = condition_find(&node, "NetworkUnavailable");
     if (TEXT_IS(unavailable, NodeCondition.status, "True")) {
@@ -397,6 +400,7 @@ static enum err check_nodes(struct console *console, struct report *report, stru
         snprintf(finding.next, sizeof finding.next, "kubectl describe node %s", nodes.down);
     }
     print_finding(report, &finding);
+    confinement_check_report(&nodes.confinement, print_finding, report);
     if (nodes.addressed_count == 0) {
         return ERR_OK; /* No node has an address, so skip the network checks. */
     }

@@ -5,7 +5,9 @@
 
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "cli/doctor/confinement_check.h"
 #include "cli/node/node_login.h"
+#include "schema/field/field.h"
 
 enum { ARENA_MAX = 16 << 20 };
 
@@ -15,12 +17,14 @@ bool node_login_check_run(const char *dir, doctor_finding_fn on_finding, void *d
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doctor_finding finding = {
         .name = "node login", .text = "the cluster accepts this node's certificate"};
+    struct confinement_check confinement = {0};
+    struct doc node = doc_null();
     struct pki_identity identity;
     struct error cause = {0};
     enum err err = env_posix_create(&env);
 
     if (err == ERR_OK) {
-        err = node_login_get_node(env, dir, NULL, &arena, &(struct doc){0}, &cause);
+        err = node_login_get_node(env, dir, NULL, &arena, &node, &cause);
     }
     if (err == ERR_UNAUTHORIZED) {
         finding.state = DOCTOR_ERROR;
@@ -35,6 +39,10 @@ bool node_login_check_run(const char *dir, doctor_finding_fn on_finding, void *d
     }
     if (err == ERR_OK || err == ERR_NOT_FOUND || err == ERR_UNAUTHORIZED) {
         on_finding(data, &finding);
+    }
+    if (err == ERR_OK) {
+        confinement_check_add(&confinement, GET_TEXT(&node, Node.metadata.name), &node);
+        confinement_check_report(&confinement, on_finding, data);
     }
     return err != ERR_UNAUTHORIZED;
 }

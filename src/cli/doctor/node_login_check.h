@@ -9,8 +9,8 @@
 
 #include "cli/doctor/doctor_machine_linux.h"
 
-/* Report on the agent's data directory `dir`, unless no server answers. Returns false if the node
- * is locked out. */
+/* Report on the agent's data directory `dir`, and on its Node as in confinement_check.h, unless no
+ * server answers. Returns false if the node is locked out. */
 bool node_login_check_run(const char *dir, doctor_finding_fn on_finding, void *data);
 
 #endif

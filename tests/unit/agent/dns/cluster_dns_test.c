@@ -9,6 +9,7 @@
 #include "agent/dns/dns_link_linux.h"
 #include "agent/dns/dns_message.h"
 #include "support/api_rig.h"
+#include "support/confinement/inline_child.h"
 #include "support/own_network.h"
 #include "support/upstream_paper.h"
 #include "unit/unit.h"
@@ -24,7 +25,8 @@ struct rig {
     struct upstream_paper upstream;
     struct env_udp *udp;
     char dir[32], resolv_conf[64];
-    int known;
+    struct inline_child child;
+    int known, serving;
     int answered;
     char answer[256]; /* The last record. */
 };
@@ -36,6 +38,12 @@ static void on_known(void *data)
     ((struct rig *)data)->known++;
 }
 
+static void on_serving(struct dns_launcher *launcher)
+{
+    (void)launcher;
+    rig.serving++;
+}
+
 static void open_names(void)
 {
     const char *address = front_address(rig.api.front);
@@ -45,18 +53,24 @@ static void open_names(void)
         .data_dir = rig.dir,
         .resolv_conf = rig.resolv_conf,
         .on_address_needed = dns_link_linux_set,
+        .launcher = &rig.child.launcher,
         .on_known = on_known,
         .data = &rig};
 
     assert_int_equal(api_client_create(&client, &rig.client), ERR_OK);
     assert_int_equal(service_feed_create(rig.api.world.env, rig.client, &rig.feed), ERR_OK);
     options.feed = rig.feed;
+    rig.child.kind = INLINE_DNS;
+    inline_child_init(&rig.child, rig.api.world.env, "127.0.0.1");
+    rig.child.launcher.on_serving = on_serving;
+    rig.serving = 0;
     assert_int_equal(cluster_dns_create(&options, &rig.names), ERR_OK);
 }
 
 static void close_names(void)
 {
     cluster_dns_destroy(&rig.names);
+    inline_child_deinit(&rig.child);
     service_feed_destroy(&rig.feed);
     api_client_destroy(&rig.client);
     posix_world_run_for(&rig.api.world, 1);
@@ -152,20 +166,18 @@ static const char *ask(const char *name)
     return rig.answer;
 }
 
+static void wait_for_answer(const char *name, const char *expected)
+{
+    for (int i = 0; i < 3000 && strcmp(ask(name), expected) != 0; i++) {
+        posix_world_run_for(&rig.api.world, 10);
+    }
+    assert_string_equal(rig.answer, expected);
+}
+
 /* Run the loop until the server listens. */
 static void wait_for_server(void)
 {
-    struct env_udp *udp = NULL;
-
-    for (int i = 0; i < 500; i++) {
-        enum err err = env_udp_bind(rig.api.world.env, SERVER ":53", on_answered, &rig, &udp, NULL);
-        env_udp_destroy(&udp);
-        if (err != ERR_OK && strcmp(cluster_dns_facts(rig.names)->server, SERVER) == 0) {
-            return;
-        }
-        posix_world_run_for(&rig.api.world, 10);
-    }
-    fail_msg("no server came");
+    posix_world_run_until(&rig.api.world, &rig.serving, 1);
 }
 
 TEST_WITH(dns_follows_the_configured_address_and_the_cluster_state, setup, teardown)
@@ -176,12 +188,10 @@ TEST_WITH(dns_follows_the_configured_address_and_the_cluster_state, setup, teard
     request("POST", "/api/v1/namespaces/default/services",
         "{\"apiVersion\":\"v1\",\"kind\":\"Service\",\"metadata\":{\"name\":\"store\"},"
         "\"spec\":{\"type\":\"ExternalName\",\"externalName\":\"7.example.com\"}}");
-    posix_world_run_for(&rig.api.world, 50);
-    assert_string_equal(ask("store.default.svc.cluster.local"), "192.0.2.7");
+    wait_for_answer("store.default.svc.cluster.local", "192.0.2.7");
     request("PATCH", "/api/v1/namespaces/default/services/store",
         "{\"spec\":{\"externalName\":\"8.example.com\"}}");
-    posix_world_run_for(&rig.api.world, 50);
-    assert_string_equal(ask("store.default.svc.cluster.local"), "192.0.2.8");
+    wait_for_answer("store.default.svc.cluster.local", "192.0.2.8");
     assert_int_equal(rig.known, 1);
 }
 
@@ -197,6 +207,7 @@ TEST_WITH(an_agent_without_an_api_serves_its_cached_records, setup, teardown)
     posix_world_run_until(&rig.api.world, &rig.known, 1);
     assert_true(cluster_dns_is_known(rig.names));
     assert_false(service_feed_is_synced(rig.feed));
+    wait_for_server();
     assert_string_equal(ask("kube-dns.kube-system.svc.cluster.local"), SERVER);
     assert_string_equal(ask("9.example.com"), "192.0.2.9");
 }

@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <arpa/inet.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/confinement/child_linux.h"
 #include "agent/dns/cluster_dns.h"
 #include "agent/dns/dns_holder_linux.h"
-#include "base/env_posix.h"
-#include "base/env_posix_inherit.h"
 #include "support/own_network.h"
+#include "support/posix_world.h"
 #include "unit/unit.h"
+
+static char dir[] = "/tmp/reckon-holder-XXXXXX";
+static struct posix_world world;
+static int replies, code;
 
 static int set_up(void **cmocka_state)
 {
@@ -20,42 +24,99 @@ static int set_up(void **cmocka_state)
     return own_network_enter();
 }
 
-TEST_WITH(queries_sent_between_two_agents_reach_the_second, set_up, NULL)
+static void on_answered(void *data, const struct env_peer *from, struct bytes message)
 {
-    struct sockaddr_storage at = {0};
-    const struct sockaddr_in v4 = {.sin_family = AF_INET,
-        .sin_port = htons(CLUSTER_DNS_PORT),
-        .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    char dir[] = "/tmp/reckon-holder-XXXXXX", text[8] = {0}, address[32];
-    int datagrams = socket(AF_INET, SOCK_DGRAM, 0), stream = socket(AF_INET, SOCK_STREAM, 0);
-    struct env *env;
+    (void)data, (void)from;
+    code = message.size > 3 ? message.base[3] & 15 : -1;
+    replies++;
+}
+
+/* One datagram, which is not repeated. Returns -1 if the port is closed. */
+static int ask(const char *name)
+{
+    struct buffer message = {.size_max = DNS_MESSAGE_MAX};
+    struct env_udp *udp;
+    char address[32];
+
+    (void)snprintf(address, sizeof address, "127.0.0.1:%d", CLUSTER_DNS_PORT);
+    assert_int_equal(
+        dns_message_write_query(&(struct dns_upstream_query){.question = {name, DNS_A}}, &message),
+        ERR_OK);
+    assert_int_equal(env_udp_connect(world.env, address, on_answered, NULL, &udp, NULL), ERR_OK);
+    env_udp_send(udp, NULL, buffer_bytes(&message));
+    posix_world_run_until(&world, &replies, replies + 1);
+    env_udp_destroy(&udp);
+    buffer_deinit(&message);
+    return code;
+}
+
+static void (*start_holder)(struct dns_launcher *launcher);
+static int holders;
+
+static void on_serving(struct dns_launcher *launcher)
+{
+    start_holder(launcher);
+    holders++;
+}
+
+/* Run an agent that knows only `name`, until its service has a holder. */
+static void run_agent(const char *name)
+{
+    static const uint8_t seed[SIPHASH_KEY_SIZE];
+    struct dns_relay_options options = {.env = world.env};
+    struct dns_relay *relay;
+
+    assert_int_equal(dns_holder_linux_create(dir, &options.launcher, NULL), ERR_OK);
+    start_holder = options.launcher->on_serving;
+    options.launcher->on_serving = on_serving;
+    assert_int_equal(dns_table_create(seed, "cluster.local", &options.table), ERR_OK);
+    assert_int_equal(
+        dns_table_restore(options.table, name, &(struct dns_value){.type = DNS_A}), ERR_OK);
+    assert_int_equal(dns_relay_create(&options, &relay), ERR_OK);
+    assert_int_equal(
+        dns_relay_serve(relay, "127.0.0.1", CLUSTER_DNS_PORT, CLUSTER_DNS_PORT, NULL), ERR_OK);
+    assert_int_not_equal(ask("cluster.local"), -1);
+    posix_world_run_until(&world, &holders, 1);
+    dns_relay_destroy(&relay);
+    dns_table_destroy(&options.table);
+    dns_holder_linux_destroy(&options.launcher);
+}
+
+/* An overloaded service may be killed by its holder before it exits by itself. */
+static void await_holder_and_service(void)
+{
     int status;
 
-    snprintf(address, sizeof address, "127.0.0.1:%d", CLUSTER_DNS_PORT);
-    memcpy(&at, &v4, sizeof v4);
-    assert_non_null(mkdtemp(dir));
-    assert_int_equal(env_posix_create(&env), ERR_OK);
-    assert_int_equal(dns_holder_linux_open(env, dir, address, CLUSTER_DNS_PORT, NULL), ERR_OK);
-    env_posix_inherit_clear(env);
-    assert_int_equal(sendto(datagrams, "query", 5, 0, (const struct sockaddr *)&v4, sizeof v4), 5);
-    assert_int_equal(connect(stream, (const struct sockaddr *)&v4, sizeof v4), 0);
+    for (int i = 0; i < 2; i++) {
+        assert_true(wait(&status) > 0);
+        assert_true(status == 0 || status == SIGKILL);
+    }
+}
 
-    assert_int_equal(dns_holder_linux_open(env, dir, address, CLUSTER_DNS_PORT, NULL), ERR_OK);
-    assert_true(wait(&status) > 0 && status == 0); /* The first holder. */
-    assert_int_equal(read(env_posix_inherit_take(env, SOCK_DGRAM, &at), text, sizeof text), 5);
-    assert_string_equal(text, "query");
-    assert_true(accept(env_posix_inherit_take(env, SOCK_STREAM, &at), NULL, NULL) >= 0);
+TEST_WITH(a_service_answers_until_the_next_one_takes_over, set_up, NULL)
+{
+    assert_non_null(mkdtemp(dir));
+    posix_world_init(&world);
+    run_agent("first.cluster.local");
+    assert_int_equal(ask("first.cluster.local"), DNS_FOUND);
+    holders = 0;
+    run_agent("second.cluster.local");
+    await_holder_and_service();
+    assert_int_equal(ask("first.cluster.local"), DNS_UNKNOWN);
+    assert_int_equal(ask("second.cluster.local"), DNS_FOUND);
 
     dns_holder_linux_stop(dir);
-    assert_true(wait(&status) > 0 && status == 0);
+    await_holder_and_service();
+    assert_int_equal(ask("second.cluster.local"), -1);
     assert_int_equal(rmdir(dir), 0);
-    env_posix_destroy(&env);
+    posix_world_deinit(&world);
 }
 
 int main(int argc, char **argv)
 {
+    child_dispatch(argc, argv);
     if (argc == 2 && strcmp(argv[0], DNS_HOLDER_NAME) == 0) {
-        dns_holder_linux_run(argv[1]);
+        dns_holder_linux_run();
     }
     return unit_run(NULL, NULL);
 }

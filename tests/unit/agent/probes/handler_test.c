@@ -14,7 +14,9 @@
 
 #include <cmocka.h>
 
+#include "agent/probes/probe_relay.h"
 #include "agent/stream/tls_pipe.h"
+#include "support/confinement/inline_child.h"
 #include "support/credentials.h"
 #include "support/paper_container.h"
 #include "support/posix_world.h"
@@ -24,7 +26,8 @@
 static struct posix_world world;
 static struct arena arena;
 static struct list commands;
-static struct tls_context *tls;
+static struct inline_child child = {.kind = INLINE_PROBES};
+static struct probe_relay *probes;
 static int ended;
 static bool is_hook;
 static const struct doc *variables;
@@ -41,13 +44,13 @@ static void on_ended(void *data, enum err err, const char *what)
 
 static int setup(void **cmocka_state)
 {
-    const struct tls_options stranger = {
-        .trusts_anybody = true, .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS), .allows_tls12 = true};
-    struct error error;
-
     (void)cmocka_state;
-    assert_int_equal(tls_context_create(&stranger, &tls, &error), ERR_OK);
     posix_world_init(&world);
+    inline_child_init(&child, world.env, "127.0.0.1");
+    assert_int_equal(network_probe_create_tls(&child.tls, &(struct error){0}), ERR_OK);
+    assert_int_equal(
+        probe_relay_create(world.env, &child.launcher.child, (struct child_observer){0}, &probes),
+        ERR_OK);
     arena_init(&arena, 1 << 16);
     list_init(&commands);
     ended = 0;
@@ -58,7 +61,8 @@ static int teardown(void **cmocka_state)
 {
     (void)cmocka_state;
     handler_commands_free(&commands);
-    tls_context_destroy(&tls);
+    probe_relay_destroy(&probes);
+    inline_child_deinit(&child);
     arena_deinit(&arena);
     posix_world_deinit(&world);
     return 0;
@@ -75,7 +79,7 @@ static void run(const char *json, struct runtime *runtime, uint64_t timeout_ms)
         .container_id = "c1",
         .address = "127.0.0.1",
         .commands = &commands,
-        .tls = tls,
+        .probes = probes,
         .timeout_ms = timeout_ms,
         .on_ended = on_ended};
     struct handler *handler;

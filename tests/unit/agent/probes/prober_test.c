@@ -13,6 +13,8 @@
 #include <netinet/in.h>
 #include <sys/socket.h>
 
+#include "agent/probes/probe_relay.h"
+#include "support/confinement/inline_child.h"
 #include "support/paper_container.h"
 #include "support/posix_world.h"
 #include "support/runtime_paper.h"
@@ -88,6 +90,8 @@ static void a_program_that_listens_a_little_later_is_not_waited_for_a_whole_peri
     struct program program = {.listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof address;
+    struct inline_child child = {.kind = INLINE_PROBES};
+    struct probe_relay *probes;
     struct posix_world world;
     struct prober *prober;
     struct arena arena;
@@ -105,12 +109,17 @@ static void a_program_that_listens_a_little_later_is_not_waited_for_a_whole_peri
     arena_init(&arena, 1 << 16);
     list_init(&commands);
     doc = wire_vector_json(text, &arena);
+    inline_child_init(&child, world.env, "127.0.0.1");
+    assert_int_equal(
+        probe_relay_create(world.env, &child.launcher.child, (struct child_observer){0}, &probes),
+        ERR_OK);
     began_ms = env_now_ms(world.env);
     assert_int_equal(prober_create(&(struct prober_options){.env = world.env,
                                        .doc = &doc,
                                        .container_id = "c1",
                                        .address = "127.0.0.1",
                                        .commands = &commands,
+                                       .probes = probes,
                                        .on_probed = on_program_probed,
                                        .data = &program},
                          &prober),
@@ -120,6 +129,8 @@ static void a_program_that_listens_a_little_later_is_not_waited_for_a_whole_peri
     assert_int_equal(program.failures, 1);
     assert_true(env_now_ms(world.env) - began_ms < 10000);
     prober_destroy(&prober);
+    probe_relay_destroy(&probes);
+    inline_child_deinit(&child);
     arena_deinit(&arena);
     posix_world_deinit(&world);
     close(program.listener);
