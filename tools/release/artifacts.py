@@ -164,7 +164,7 @@ def write_sources(path: pathlib.Path, targets: list[Target]) -> None:
     sources.add("reckon.tar.gz", subprocess.check_output(
         ["git", "archive", "--format=tar.gz", "--prefix=reckon/", "HEAD"], cwd=TOP))
     for target in targets:
-        for name in "glibc", "libmnl":
+        for name in "glibc", "libmnl", "libseccomp":
             for file in sorted(target.static.glob("%s/%s_*" % (name, name))):
                 sources.add(file.name, file.read_bytes())
     sources.write(path)

@@ -20,6 +20,7 @@ INSTALLED = (
     ("libmsgpack-dev", "BSL-1.0", "msgpackc"),
     ("libnghttp2-dev", "MIT", "nghttp2"),
     ("libre2-dev", "BSD-3-Clause", "re2"),
+    ("libseccomp-dev", "LGPL-2.1-only", "seccomp"),
     ("libsodium-dev", "ISC AND BSD-2-Clause AND CC0-1.0", "sodium"),
     ("libssl-dev", "Apache-2.0", "ssl crypto"),
     ("libstdc++-12-dev", "GPL-3.0-or-later WITH GCC-exception-3.1", "stdc++ gcc gcc_eh"),
@@ -84,9 +85,10 @@ def of_build(build: pathlib.Path, root: pathlib.Path) -> list[Component]:
 def notices(parts: list[Component], sources: str) -> bytes:
     texts = [("%s %s: %s" % (one.name, one.version, one.licence), one.notice) for one in parts]
     texts += [(name, pathlib.Path("/usr/share/common-licenses", name)) for name in COMMON_LICENCES]
-    header = ("reckon includes the software below. glibc, libmnl and libraft are covered by the\n"
-              "GNU LGPL. %s, which is distributed with this release, has\n"
-              "the sources to relink reckon with a modified glibc or libmnl.\n" % sources)
+    header = ("reckon includes the software below. glibc, libmnl, libraft and libseccomp are\n"
+              "covered by the GNU LGPL. %s, which is distributed with this\n"
+              "release, has the sources to relink reckon with a modified glibc, libmnl or\n"
+              "libseccomp.\n" % sources)
     return header.encode() + b"".join(b"\n==== %s ====\n\n%s" % (title.encode(), path.read_bytes())
                                       for title, path in texts)
 
