@@ -69,7 +69,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 # Libraries that are loaded on demand, and programs that reckon runs.
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "libcurl4, nftables, runc, conmon, ca-certificates")
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "libcurl4, nftables, runc, conmon, ca-certificates, passwd")
 # The parser of AppArmor profiles, and the system calls of the seccomp profile RuntimeDefault.
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "apparmor, golang-github-containers-common")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "kubernetes-client")

@@ -14,7 +14,9 @@
 #include <unistd.h>
 #include <unwind.h>
 
+#include "base/auto.h"
 #include "base/crash/activity.h"
+#include "base/env_posix_user.h"
 #include "base/env_stderr.h"
 #include "base/env_thread.h"
 
@@ -139,10 +141,20 @@ static _Unwind_Reason_Code print_frame(struct _Unwind_Context *context, void *da
 
 /* -- The handler ------------------------------------------------------------------------------- */
 
+static int open_record(void)
+{
+    AUTO(env_posix_path_deinit) struct env_posix_path path = {0};
+
+    env_posix_path_init(&path, record_path, true);
+    return env_posix_path_enter(&path)
+               ? open(path.name, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK | O_CLOEXEC, 0600)
+               : -1;
+}
+
 /* `activity` may be NULL. The keys of work that is never skipped are not stored. */
 static void record(const struct activity *activity)
 {
-    int file = open(record_path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    int file = open_record();
     struct activity_id id = {.kind = ACTIVITY_OTHER, .name = "server"};
     struct line line = {0};
     struct timespec now;

@@ -13,7 +13,9 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/auto.h"
 #include "base/check.h"
+#include "base/env_posix_user.h"
 
 /* Names in one folder; more are not ours. */
 enum { DIR_NAMES_MAX = 1000000 };
@@ -36,6 +38,19 @@ struct env_file {
 static enum err last_err(void)
 {
     return err_from_errno(errno);
+}
+
+/* In the directories of the server's user, a FIFO must not block root. */
+static int open_path(const char *name, int flags)
+{
+    AUTO(env_posix_path_deinit) struct env_posix_path path = {0};
+    int fd = -1;
+
+    env_posix_path_init(&path, name, true);
+    if (env_posix_path_enter(&path)) {
+        RETRY(fd, open(path.name, flags | (path.is_users ? O_NONBLOCK | O_NOCTTY : 0), 0600));
+    }
+    return fd;
 }
 
 static int open_flags(unsigned flags)
@@ -89,7 +104,7 @@ enum err env_posix_file_open(struct env *env, const char *path, unsigned flags,
     int fd;
 
     (void)env;
-    RETRY(fd, open(path, open_flags(flags), 0600));
+    fd = open_path(path, open_flags(flags));
     if (fd < 0) {
         return error_set(error, last_err(), "cannot open %s: %s", path, strerrordesc_np(errno));
     }
@@ -310,14 +325,25 @@ void env_posix_file_close(struct env_file *file)
 
 enum err env_posix_path_rename(struct env *env, const char *from, const char *to)
 {
+    AUTO(env_posix_path_deinit) struct env_posix_path source = {0};
+    AUTO(env_posix_path_deinit) struct env_posix_path target = {0};
+
     (void)env;
-    return rename(from, to) == 0 ? ERR_OK : last_err();
+    env_posix_path_init(&source, from, false);
+    env_posix_path_init(&target, to, false);
+    if (!env_posix_path_enter(&source) || !env_posix_path_enter(&target)) {
+        return last_err();
+    }
+    return rename(source.name, target.name) == 0 ? ERR_OK : last_err();
 }
 
 enum err env_posix_path_remove(struct env *env, const char *path)
 {
+    AUTO(env_posix_path_deinit) struct env_posix_path safe = {0};
+
     (void)env;
-    return remove(path) == 0 ? ERR_OK : last_err();
+    env_posix_path_init(&safe, path, false);
+    return env_posix_path_enter(&safe) && remove(safe.name) == 0 ? ERR_OK : last_err();
 }
 
 enum err env_posix_path_room(struct env *env, const char *path, uint64_t *out_size)
@@ -334,8 +360,11 @@ enum err env_posix_path_room(struct env *env, const char *path, uint64_t *out_si
 
 enum err env_posix_dir_make(struct env *env, const char *path)
 {
+    AUTO(env_posix_path_deinit) struct env_posix_path safe = {0};
+
     (void)env;
-    return mkdir(path, 0700) == 0 ? ERR_OK : last_err();
+    env_posix_path_init(&safe, path, false);
+    return env_posix_path_enter(&safe) && mkdir(safe.name, 0700) == 0 ? ERR_OK : last_err();
 }
 
 enum err env_posix_dir_sync(struct env *env, const char *path)
@@ -345,7 +374,7 @@ enum err env_posix_dir_sync(struct env *env, const char *path)
     int fd;
 
     (void)env;
-    RETRY(fd, open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    fd = open_path(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
         return last_err();
     }
@@ -420,12 +449,20 @@ static int compare_names(const void *a, const void *b)
     return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
+static DIR *open_dir(const char *name)
+{
+    AUTO(env_posix_path_deinit) struct env_posix_path path = {0};
+
+    env_posix_path_init(&path, name, true);
+    return env_posix_path_enter(&path) ? opendir(path.name) : NULL;
+}
+
 enum err env_posix_dir_list(
     struct env *env, const char *path, void (*on_name)(void *, const char *), void *data)
 {
     struct names names = {0};
     enum err err;
-    DIR *dir = opendir(path);
+    DIR *dir = open_dir(path);
 
     (void)env;
     if (dir == NULL) {

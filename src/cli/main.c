@@ -19,6 +19,7 @@
 #include "cli/help_command.h"
 #include "cli/output/error_stream_linux.h"
 #include "cli/output/shown_print.h"
+#include "cli/service/server_user_linux.h"
 #include "cli/syntax/completion.h"
 #include "cli/syntax/default_data.h"
 #include "cli/syntax/flag_rules.h"
@@ -114,6 +115,7 @@ int main(int argc, char **argv)
     if (arguments.help) {
         return (int)help_command_show(subcommand, arguments.group);
     }
+    (void)server_user_load();
     typed = arguments;
     if (settings_read(subcommand, &arguments, &arena, &error) != ERR_OK) {
         fprintf(stderr, "reckon %s: %s\n", subcommand->words, error.text);

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/env_posix_user.h"
 #include "log/archive_lmdb_append.h"
 #include "log/archive_lmdb_bundle.h"
 #include "log/archive_lmdb_catalog.h"
@@ -196,12 +197,22 @@ void archive_lmdb_on_fault(archive_lmdb_fault_fn callback)
 
 static void on_assertion_failed(MDB_env *mdb, const char *message)
 {
-    const char *path = NULL;
+    const struct archive *archive = mdb_env_get_userctx(mdb);
 
     (void)message;
-    if (on_fault != NULL && mdb_env_get_path(mdb, &path) == 0) {
-        on_fault(path);
+    if (on_fault != NULL) {
+        on_fault(archive->path);
     }
+}
+
+/* LMDB opens its files itself, and not through struct env. */
+static int open_files(struct archive *archive, unsigned flags)
+{
+    AUTO(env_posix_path_deinit) struct env_posix_path path = {0};
+
+    (void)mdb_env_set_userctx(archive->mdb, archive);
+    env_posix_path_init(&path, archive->path, true);
+    return env_posix_path_enter(&path) ? mdb_env_open(archive->mdb, path.name, flags, 0600) : errno;
 }
 
 static enum err open_environment(struct archive *archive, unsigned flags, uint64_t map_size)
@@ -221,7 +232,7 @@ static enum err open_environment(struct archive *archive, unsigned flags, uint64
     if (code == 0) {
         /* The kernel reads ahead: without it a cold replay takes ten times as long, and single
          * groups are read no faster (docs/internals/formats/archive.md). */
-        code = mdb_env_open(archive->mdb, archive->path, MDB_NOSUBDIR | MDB_NOTLS | flags, 0600);
+        code = open_files(archive, MDB_NOSUBDIR | MDB_NOTLS | flags);
     }
     if (code == 0) {
         code = mdb_reader_check(archive->mdb, &dead);
@@ -542,6 +553,15 @@ static enum err make_whole(struct archive *archive, const char *path)
     return err == ERR_OK ? archive_lmdb_take_in_all(copy) : err;
 }
 
+static int copy_file(struct archive *archive, const char *name)
+{
+    AUTO(env_posix_path_deinit) struct env_posix_path path = {0};
+
+    env_posix_path_init(&path, name, true);
+    return env_posix_path_enter(&path) ? mdb_env_copy2(archive->mdb, path.name, MDB_CP_COMPACT)
+                                       : errno;
+}
+
 static enum err archive_lmdb_backup(struct archive *archive, const char *path, struct error *error)
 {
     AUTO(env_file_close) struct env_file *file = NULL;
@@ -550,7 +570,7 @@ static enum err archive_lmdb_backup(struct archive *archive, const char *path, s
 
     gate_enter(archive->backups); /* Before the copy: whatever it refers to stays. */
     gate_enter(archive->gate);
-    code = archive->mdb != NULL ? mdb_env_copy2(archive->mdb, path, MDB_CP_COMPACT) : EBUSY;
+    code = archive->mdb != NULL ? copy_file(archive, path) : EBUSY;
     gate_leave(archive->gate);
     err = code == 0 ? make_whole(archive, path) : archive_lmdb_err(code);
     gate_leave(archive->backups);

@@ -36,6 +36,21 @@ foreach(name setup join production checklist volume_backup)
         ENVIRONMENT "${sanitizer_environment}")
 endforeach()
 
+# The manual's procedures for the server's user need a real systemd.
+set(cases new)
+if(RECKON_CHECK)
+    list(APPEND cases upgrade)
+endif()
+foreach(case ${cases})
+    add_test(NAME systemd/${case} COMMAND ${Python3_EXECUTABLE} -B
+        ${PROJECT_SOURCE_DIR}/tests/systemd/server_user_test.py $<TARGET_FILE:reckon> ${case})
+    set_tests_properties(systemd/${case} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
+        ENVIRONMENT "${sanitizer_environment}")
+endforeach()
+if(RECKON_CHECK)
+    set_tests_properties(systemd/upgrade PROPERTIES FIXTURES_REQUIRED release-previous)
+endif()
+
 function(drill_test name script reckon)
     add_test(NAME docs/${name} COMMAND ${Python3_EXECUTABLE} -B
         ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${reckon} ${ARGN})

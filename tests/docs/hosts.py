@@ -20,7 +20,7 @@ SYSTEM_PATH = "/usr/sbin:/sbin:/usr/bin:/bin"
 SET_UP = """
 hostname {name}
 cp -a /etc {own}/etc
-rm -rf {own}/etc/reckon
+rm -rf {own}/etc/reckon {own}/etc/systemd/system/reckon-*
 mkdir {own}/etc/reckon {own}/root {own}/run {own}/lib {own}/log
 cp {units}/*.yaml {own}/etc/reckon
 echo 'cgroup-parent: {cgroup}' >> {own}/etc/reckon/agent.yaml
@@ -51,15 +51,35 @@ def inherited_environment():
     return {name: value for name, value in os.environ.items() if "SAN_" in name or name == "GOGC"}
 
 
+def configure(text, bindir="/usr/bin"):
+    """The text of a file in packaging/ as it is installed."""
+    return text.replace("@CMAKE_INSTALL_FULL_BINDIR@", bindir).replace(
+        "@CMAKE_INSTALL_FULL_SYSCONFDIR@", "/etc")
+
+
+def install_server_user(folder):
+    """Install under the prefix `folder` what `reckon service confine` needs."""
+    (folder / "share/reckon").mkdir(parents=True)
+    (folder / "share/reckon/server-user.conf").write_text(
+        configure((TOP / "packaging/server-user.conf.in").read_text(), "%s/bin" % folder))
+    folder.chmod(0o711)
+
+
 def ip(words):
     subprocess.run(["ip", *words.split()], check=True, timeout=TIMEOUT_S)
 
 
 class Network:
-    """Context manager for the network 10.0.0.0/24 and its machines."""
+    """Context manager for the network 10.0.0.0/24 and its machines.
 
-    def __init__(self, reckon, folder):
+    With `is_confined` the servers run as their own user, as after a new installation.
+    """
+
+    def __init__(self, reckon, folder, is_confined=False):
         self.folder = pathlib.Path(folder)
+        self.is_confined = is_confined
+        if is_confined:
+            install_server_user(self.folder)
         self.hosts = []
         # Copies, because the originals may lie in a directory that the machines replace.
         shutil.copytree(TOP / "packaging", self.folder / "units")
@@ -84,6 +104,8 @@ class Network:
     def add(self):
         """The next machine: host1 at 10.0.0.1, and so on."""
         self.hosts.append(Host(self.folder, len(self.hosts) + 1))
+        if self.is_confined:
+            self.hosts[-1].run("reckon service confine")
         return self.hosts[-1]
 
 

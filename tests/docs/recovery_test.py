@@ -188,7 +188,7 @@ PROCEDURES = {"restore": check_restore, "stolen-ca": check_stolen_ca,
 def main():
     hosts.enter()
     with tempfile.TemporaryDirectory(prefix="reckon-docs-") as folder, \
-            hosts.Network(sys.argv[1], folder) as network:
+            hosts.Network(sys.argv[1], folder, is_confined=True) as network:
         PROCEDURES[sys.argv[2]](network)
 
 

@@ -78,7 +78,7 @@ def removal_takes_only_the_clusters_routes(node):
 def main():
     hosts.enter()
     with tempfile.TemporaryDirectory(prefix="reckon-docs-") as folder, \
-            hosts.Network(sys.argv[1], folder) as network:
+            hosts.Network(sys.argv[1], folder, is_confined=True) as network:
         machines = [network.add() for _ in range(4)]
         first = machines[0]
         mistakes_change_nothing(*machines[:2])

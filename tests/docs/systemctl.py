@@ -4,7 +4,8 @@
 disable --now.
 
 It runs the ExecStart line of the package's unit in $UNITS, and like Type=notify it returns when the
-service reports that it is ready. Failed services are not restarted.
+service reports that it is ready. Failed services are not restarted. Of the server's drop-in it
+obeys ExecStartPre and User.
 """
 
 import os
@@ -33,9 +34,22 @@ def stop(unit, number=signal.SIGTERM):
         select.select([process], [], [])
 
 
+def prepare_user(unit):
+    """Run ExecStartPre, and return the arguments of Popen for User."""
+    path = "/etc/systemd/system/%s.service.d/40-reckon-user.conf" % unit
+    if not os.path.exists(path):
+        return {}
+    with open(path, encoding="utf-8") as file:
+        settings = dict(re.findall(r"^(\w+)=[-+]*(.*)", file.read(), re.MULTILINE))
+    with open("/var/log/%s.log" % unit, "a", encoding="utf-8") as log:
+        subprocess.run(settings["ExecStartPre"].split(), stdout=log, stderr=log, check=False)
+    return {"user": settings["User"], "group": settings["User"], "extra_groups": []}
+
+
 def start(unit):
     if running(unit) is not None:
         return
+    user = prepare_user(unit)
     with open("%s/%s.service.in" % (os.environ["UNITS"], unit), encoding="utf-8") as file:
         command = re.search(r"^ExecStart=(.*)", file.read(), re.MULTILINE).group(1)
     command = command.replace("@CMAKE_INSTALL_FULL_BINDIR@/", "")
@@ -44,9 +58,10 @@ def start(unit):
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify, \
             open("/var/log/%s.log" % unit, "a", encoding="utf-8") as log:
         notify.bind(path)
+        os.chmod(path, 0o666)
         service = subprocess.Popen(
             command.split(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/",
-            env={**os.environ, "NOTIFY_SOCKET": path}, start_new_session=True)
+            env={**os.environ, "NOTIFY_SOCKET": path}, start_new_session=True, **user)
         with open("/run/%s.pid" % unit, "w", encoding="ascii") as file:
             file.write(str(service.pid))
         if notify not in select.select([notify, os.pidfd_open(service.pid)], [], [])[0]:

@@ -12,6 +12,7 @@ import base64
 import ssl
 import sys
 
+from tests.docs import hosts
 from tests.kubeadm import machines
 from tests.kubeadm.cluster import ENCRYPTION, UNCHECKED, Cluster, announce
 from tests.kubeadm.takeover_test import ETCDCTL
@@ -140,7 +141,9 @@ def main():
     with Cluster(sys.argv[1]) as cluster:
         create(cluster)
         expect_hardened(cluster, ["before"])
-        cluster.first.run("reckon takeover")
+        hosts.install_server_user(cluster.folder)
+        cluster.first.run("chmod 600 /etc/hardening/*; reckon service confine; reckon takeover; "
+                          "pgrep -u reckon-server reckon")
         expect_hardened(cluster, ["before", "between"])
         later_settings_are_reported(cluster.first)
         cluster.first.run("reckon handback")

@@ -43,7 +43,7 @@ def install(guest):
     guest.boot()
     guest.upload("httpd.tar", "httpd.tar")
     guest.upload(next(pathlib.Path().glob("reckon_*.deb")), "reckon.deb")
-    guest.run("dpkg -i reckon.deb; cat >policy.yaml", POLICY)
+    guest.run("dpkg -i reckon.deb; cat >/home/policy.yaml; cp /home/policy.yaml .", POLICY)
 
 
 def check_sandbox_errors(guest):
@@ -51,7 +51,7 @@ def check_sandbox_errors(guest):
     guest.run("install -d -m 700 -o nobody /var/lib/reckon/foreign")
     default = "data: /var/lib/reckon/server\naudit-log-path: '-'\naudit-policy-file: "
     for settings, hint in (("data: /srv/reckon", "ReadWritePaths="),
-                           ("data: /var/lib/reckon/foreign", "root must own"),
+                           ("data: /var/lib/reckon/foreign", "reckon service confine"),
                            (default + "/root/policy.yaml", "ProtectHome="),
                            (default + "/tmp/policy.yaml", "move it to /etc/reckon")):
         guest.run("cat >/etc/reckon/server.yaml; systemctl start reckon-server && exit 1; "
@@ -63,12 +63,13 @@ def check_sandbox_errors(guest):
 
 def check_init(guest):
     guest.run("ln -s /mnt /var/lib/reckon; mkdir /srv/audit; ln -s /srv/audit /var/log/reckon")
-    guest.run("reckon init %s --data /home/reckon --audit-policy-file policy.yaml "
+    guest.run("reckon init %s --data /home/reckon --audit-policy-file /home/policy.yaml "
               "--audit-log-path /var/log/reckon/log; reckon image import httpd.tar; "
               "test ! -e /var/lib/reckon/server -a ! -e /var/lib/reckon/agent" % FLAGS)
     pathlib.Path("kubeconfig").write_text(guest.run("cat /etc/reckon/kubeconfig"))
     wait_ready("node/vm")
     guest.until(lambda: guest.ssh("test -s /srv/audit/log").returncode == 0, "audit events")
+    assert guest.run("ps -o uid= $(systemctl show -P MainPID reckon-server)").strip() == "60742"
     for unit in "reckon-server", "reckon-agent":
         shown = guest.run("systemctl show -p StartLimitIntervalUSec,RequiresMountsFor " + unit)
         assert "USec=0\n" in shown and "/home/reckon" in shown, shown

@@ -27,11 +27,26 @@ struct connection {
     struct api_client *client;
 };
 
+/* The server writes the address, and it goes into kubeconfigs, which can run programs. */
+static bool is_address(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.base[i] <= ' ' || text.base[i] > '~') {
+            return false;
+        }
+    }
+    return true;
+}
+
 enum err admin_api_address(
     struct env *env, const char *dir, struct buffer *out, struct error *error)
 {
     enum err err = data_dir_read(env, dir, DATA_FILE_API_ADDRESS, out, error);
 
+    if (err == ERR_OK && !is_address(buffer_bytes(out))) {
+        return error_set(error, ERR_CORRUPT, "%s/%s holds no address", dir,
+            data_dir_name(DATA_FILE_API_ADDRESS));
+    }
     if (err != ERR_NOT_FOUND) {
         return err;
     }

@@ -26,6 +26,7 @@
 #include "cli/output/word_wrap.h"
 #include "cli/recovery/backup_status.h"
 #include "cli/recovery/restore_review.h"
+#include "cli/service/server_user_linux.h"
 #include "cli/syntax/default_data.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -480,6 +481,7 @@ enum exit_code run_doctor(const struct arguments *arguments)
     if (arguments->server == NULL) {
         doctor_machine_check(data, print_finding, &report);
         migration_check_run("/etc/kubernetes", print_finding, &report);
+        server_user_check(print_finding, &report);
         check_pods(data, &report);
     }
     if (arguments->server != NULL || arguments->login != NULL || arguments->context != NULL ||

@@ -17,6 +17,7 @@
 #include "agent/stream/pod_dial_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/env_posix_user.h"
 #include "base/text.h"
 #include "cli/access/admin_api.h"
 #include "cli/node/api_servers.h"
@@ -476,7 +477,9 @@ bool pod_checks_is_node(const char *dir)
     char path[FOLDER_PATH_MAX];
     struct error ignored;
 
-    return folder_path(path, &ignored, "%s/pki/node.crt", dir) == ERR_OK && folder_has(path);
+    /* The checks run as root, so a server must not pass its own directory off as a node's. */
+    return folder_path(path, &ignored, "%s/pki/node.crt", dir) == ERR_OK &&
+           !env_posix_user_controls(path) && folder_has(path);
 }
 
 void pod_checks_run(const char *dir, doctor_finding_fn on_finding, void *data)

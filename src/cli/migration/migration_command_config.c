@@ -6,6 +6,7 @@
 #include "cli/access/access_flags.h"
 #include "cli/migration/migration_command.h"
 #include "cli/server_command.h"
+#include "cli/service/server_user_linux.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/service_setup.h"
 #include "server/config/config_keeper.h"
@@ -81,6 +82,18 @@ static enum err edit_config(struct migration *migration, struct buffer *text)
     return err;
 }
 
+/* The rehearsal runs as root, so it would not notice what the server's user cannot use. */
+static void check_files(struct migration *migration, const struct service_setup *service)
+{
+    const struct server_files_options options = {.is_dry_run = true, .report = stdout};
+    struct error error = {0};
+
+    if (migration->step == 0 && server_user_is_enabled() &&
+        server_user_transfer(service, options, NULL, &error) != ERR_OK) {
+        findings_add(&migration->findings, FINDING_BLOCKER, "%s", error.text);
+    }
+}
+
 enum err migration_command_write_config(struct migration *migration, const char *path)
 {
     AUTO(service_setup_close) struct service_setup service = {0};
@@ -89,9 +102,11 @@ enum err migration_command_write_config(struct migration *migration, const char 
     if (err == ERR_OK) {
         err = edit_config(migration, &service.text);
     }
-    return err == ERR_OK
-               ? folder_write(path, buffer_bytes(&service.text), 0600, false, &migration->error)
-               : err;
+    if (err != ERR_OK) {
+        return err;
+    }
+    check_files(migration, &service);
+    return folder_write(path, buffer_bytes(&service.text), 0600, false, &migration->error);
 }
 
 static enum err configure(

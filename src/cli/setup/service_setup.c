@@ -6,14 +6,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
+#include "cli/service/server_user_linux.h"
 #include "cli/setup/config_edit.h"
 #include "cli/setup/unit_paths_linux.h"
 #include "cli/syntax/settings.h"
 #include "server/data_dir.h"
 
+#define CONFIG_DIR "/etc/reckon"
 #define DROP_IN_DIR "/etc/systemd/system/reckon-%s.service.d"
 #define DROP_IN "50-reckon-paths.conf" /* Sorts before the override.conf of systemctl edit. */
 
@@ -55,6 +59,24 @@ enum err service_setup_run(
 }
 
 /* -- The configuration ------------------------------------------------------------------------- */
+
+bool service_setup_find_installed(const char *name, char out_path[PATH_MAX])
+{
+    char program[PATH_MAX];
+    const char *bin =
+        realpath("/proc/self/exe", program) != NULL ? strstr(program, "/bin/reckon") : NULL;
+
+    return bin != NULL &&
+           snprintf(out_path, PATH_MAX, "%.*s%s", (int)(bin - program), program, name) < PATH_MAX &&
+           folder_has(out_path);
+}
+
+void service_setup_find_config(char out_dir[PATH_MAX])
+{
+    if (!service_setup_find_installed(CONFIG_DIR, out_dir)) {
+        (void)snprintf(out_dir, PATH_MAX, CONFIG_DIR);
+    }
+}
 
 static bool is_member(const struct service_setup *setup, const char *dir)
 {
@@ -175,11 +197,20 @@ static enum err make_drop_in(
     return err == ERR_OK ? unit_paths_prepare(setup->subcommand->id, &settings, out, error) : err;
 }
 
+static enum err transfer_files(
+    const struct service_setup *setup, struct server_files_options options, struct error *error)
+{
+    return setup->subcommand->id == SUBCOMMAND_server && server_user_is_enabled()
+               ? server_user_transfer(setup, options, NULL, error)
+               : ERR_OK;
+}
+
 enum err service_setup_prepare_paths(const struct service_setup *setup, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = SETTINGS_SIZE_MAX};
 
-    return make_drop_in(setup, buffer_bytes(&setup->text), &text, error);
+    TRY(make_drop_in(setup, buffer_bytes(&setup->text), &text, error));
+    return transfer_files(setup, (struct server_files_options){.is_dry_run = true}, error);
 }
 
 static enum err update_drop_in(
@@ -239,14 +270,12 @@ enum err service_setup_stop(struct service_setup *setup, struct error *error)
 enum err service_setup_start(struct service_setup *setup, struct error *error)
 {
     char unit[UNIT_SIZE];
-    enum err err = update_drop_in(setup, buffer_bytes(&setup->text), error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = data_dir_write_path(setup->env, setup->path, buffer_bytes(&setup->text), error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(service_setup_prepare_paths(setup, error));
+    TRY(transfer_files(setup, (struct server_files_options){.report = stdout}, error));
+    TRY(update_drop_in(setup, buffer_bytes(&setup->text), error));
+    TRY(data_dir_write_path(setup->env, setup->path, buffer_bytes(&setup->text), error));
     snprintf(unit, sizeof unit, "reckon-%s", setup->subcommand->words);
     printf("starting %s with %s\n", unit, setup->path);
     setup->was_active |= systemctl(setup, "is-active", unit, NULL) == ERR_OK;

@@ -28,6 +28,12 @@ struct service_setup {
     bool was_active;           /* It ran before this command stopped or restarted it. */
 };
 
+/* The path PREFIX`name`, if this program is PREFIX/bin/reckon and that path exists. */
+bool service_setup_find_installed(const char *name, char out_path[PATH_MAX]);
+
+/* PREFIX/etc/reckon if that exists, and otherwise /etc/reckon. */
+void service_setup_find_config(char out_dir[PATH_MAX]);
+
 /* Read the service's configuration from `config_dir`, which must outlive `setup`. It is safe to
  * call service_setup_close() after a failure. */
 MUST_USE enum err service_setup_open(struct service_setup *setup, struct env *env,

@@ -21,18 +21,17 @@
 #include "server/join_record.h"
 #include "server/joining.h"
 
-#define CONFIG_DIR "/etc/reckon"
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+,-./:=@_"
 
 enum { NODE_SIZE_MAX = 16 << 20 };
 
-enum { SERVER_PORT = 7420, MORE_SERVERS = 2, MORE_NODES = 100, PROGRAM_SIZE = PATH_MAX / 2 };
+enum { SERVER_PORT = 7420, MORE_SERVERS = 2, MORE_NODES = 100 };
 
 struct setup {
     const struct arguments *arguments;
     struct env *env;
     char program[PATH_MAX];
-    char config_dir[PROGRAM_SIZE + sizeof CONFIG_DIR];
+    char config_dir[PATH_MAX];
     char token[TOKEN_TEXT_MAX + 1]; /* The join token; empty on the first machine. */
     struct service_setup server, agent;
     bool is_restored; /* The cluster has been restored or recovered. */
@@ -45,23 +44,6 @@ static void setup_deinit(struct setup *setup)
     service_setup_close(&setup->agent);
     env_posix_destroy(&setup->env);
     explicit_bzero(setup->token, sizeof setup->token);
-}
-
-/* PREFIX/bin/reckon has its configuration in PREFIX/etc/reckon, if that exists. */
-static void find_config(struct setup *setup)
-{
-    const char *bin = NULL;
-
-    if (realpath("/proc/self/exe", setup->program) != NULL) {
-        bin = strstr(setup->program, "/bin/reckon");
-    }
-    if (bin != NULL && bin - setup->program < PROGRAM_SIZE) {
-        snprintf(setup->config_dir, sizeof setup->config_dir, "%.*s" CONFIG_DIR,
-            (int)(bin - setup->program), setup->program);
-    }
-    if (bin == NULL || !folder_has(setup->config_dir)) {
-        snprintf(setup->config_dir, sizeof setup->config_dir, CONFIG_DIR);
-    }
 }
 
 static enum err open_service(
@@ -82,7 +64,10 @@ static enum err begin(struct setup *setup, bool is_server, struct error *error)
     if (geteuid() != 0) {
         return error_set(error, ERR_FORBIDDEN, "run this command as root");
     }
-    find_config(setup);
+    if (realpath("/proc/self/exe", setup->program) == NULL) {
+        return folder_fail(error, "resolve", "/proc/self/exe");
+    }
+    service_setup_find_config(setup->config_dir);
     if (env_posix_create(&setup->env) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
@@ -271,7 +256,7 @@ static enum err write_kubeconfig(const struct setup *setup, struct error *error)
 {
     const char *const args[] = {
         setup->program, "kubeconfig", "--data", setup->server.settings.data, NULL};
-    char path[PATH_MAX];
+    char path[PATH_MAX + sizeof "/kubeconfig"];
     enum err err;
 
     snprintf(path, sizeof path, "%s/kubeconfig", setup->config_dir);

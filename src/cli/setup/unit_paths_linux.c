@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "agent/images/folder_linux.h"
@@ -14,18 +15,7 @@
 #include "cli/syntax/default_data.h"
 #include "server/config/service_sandbox.h"
 
-#define LOGS_DIR "/var/log/reckon"
 #define EDIT "with systemctl edit reckon-server"
-
-/* A path that a service reads, or a directory in which it writes. */
-struct use {
-    enum subcommand_id service;
-    int flag;
-    bool is_written;
-    char path[PATH_MAX];
-};
-
-typedef enum err (*use_fn)(const struct use *use, void *data, struct error *error);
 
 bool unit_paths_is_path_flag(const struct arguments_flag *flag)
 {
@@ -34,7 +24,7 @@ bool unit_paths_is_path_flag(const struct arguments_flag *flag)
     return text_begins(placeholder, "FILE") || text_begins(placeholder, "DIR");
 }
 
-static bool is_below(const char *path, const char *dir)
+bool unit_paths_is_below(const char *path, const char *dir)
 {
     size_t size = strlen(dir);
 
@@ -43,7 +33,7 @@ static bool is_below(const char *path, const char *dir)
 
 static bool is_temporary(const char *path)
 {
-    return is_below(path, "/tmp") || is_below(path, "/var/tmp");
+    return unit_paths_is_below(path, "/tmp") || unit_paths_is_below(path, "/var/tmp");
 }
 
 static bool is_in_home(const char *path)
@@ -51,13 +41,13 @@ static bool is_in_home(const char *path)
     return service_sandbox_check(path, NULL) != ERR_OK && !is_temporary(path);
 }
 
-static enum err for_each_use(enum subcommand_id service, const struct arguments *settings,
-    use_fn on_use, void *data, struct error *error)
+enum err unit_paths_for_each(enum subcommand_id service, const struct arguments *settings,
+    unit_path_fn on_use, void *data, struct error *error)
 {
     for (int flag = 0; flag < FLAG_COUNT; flag++) {
         const struct arguments_flag row = arguments_flag(arguments_subcommand(service), flag);
         bool is_output_file = flag == FLAG_audit_log_path || flag == FLAG_witness;
-        struct use use = {.service = service,
+        struct unit_path use = {.service = service,
             .flag = flag,
             .is_written = is_output_file || flag == FLAG_data || flag == FLAG_backup_to};
         char number[ARGUMENTS_NUMBER_SIZE];
@@ -109,21 +99,22 @@ static enum err allow_reading(const char *path, struct buffer *out)
 /* The unit creates these directories, and the server can write to them. */
 static bool is_packaged(const char *path)
 {
-    return is_below(path, DEFAULT_DATA_ROOT) || is_below(path, LOGS_DIR);
+    return unit_paths_is_below(path, DEFAULT_DATA_ROOT) ||
+           unit_paths_is_below(path, UNIT_PATHS_LOGS_DIR);
 }
 
 /* The units wait only for the disks of the default data directories. */
-static enum err require_mount(const struct use *use, const char *path, struct buffer *out)
+static enum err require_mount(const struct unit_path *use, const char *path, struct buffer *out)
 {
-    bool is_default =
-        is_below(DEFAULT_DATA_ROOT "/server", path) || is_below(DEFAULT_DATA_ROOT "/agent", path);
+    bool is_default = unit_paths_is_below(DEFAULT_DATA_ROOT "/server", path) ||
+                      unit_paths_is_below(DEFAULT_DATA_ROOT "/agent", path);
 
     return use->flag == FLAG_data && !is_default
                ? append(out, "[Unit]\nRequiresMountsFor=\"", path, "\"")
                : ERR_OK;
 }
 
-static enum err check_place(const struct use *use, const char *path, struct error *error)
+static enum err check_place(const struct unit_path *use, const char *path, struct error *error)
 {
     if (strpbrk(path, "\"\\%\n") != NULL) {
         return error_set(
@@ -135,7 +126,7 @@ static enum err check_place(const struct use *use, const char *path, struct erro
 }
 
 static enum err allow_writing(
-    const struct use *use, const char *path, struct buffer *out, struct error *error)
+    const struct unit_path *use, const char *path, struct buffer *out, struct error *error)
 {
     char real[PATH_MAX];
     const char *resolved = realpath(path, real) != NULL ? real : path;
@@ -163,7 +154,7 @@ static enum err allow_writing(
 }
 
 /* For DIR/server, the server gets DIR, so that it can create its directory again. */
-static enum err allow_data(const struct use *use, struct buffer *out, struct error *error)
+static enum err allow_data(const struct unit_path *use, struct buffer *out, struct error *error)
 {
     char parent[PATH_MAX], *name;
     struct stat status;
@@ -184,7 +175,7 @@ static enum err allow_data(const struct use *use, struct buffer *out, struct err
     return allow_writing(use, parent, out, error);
 }
 
-static enum err allow(const struct use *use, void *out, struct error *error)
+static enum err allow(const struct unit_path *use, void *out, struct error *error)
 {
     if (use->flag == FLAG_data) {
         return allow_data(use, out, error);
@@ -209,33 +200,41 @@ static enum err reset_if_link(const char *setting, const char *dir, struct buffe
 enum err unit_paths_prepare(enum subcommand_id service, const struct arguments *settings,
     struct buffer *out, struct error *error)
 {
-    enum err err = for_each_use(service, settings, allow, out, error);
+    enum err err = unit_paths_for_each(service, settings, allow, out, error);
 
     if (err != ERR_OK || service != SUBCOMMAND_server) {
         return err;
     }
     err = reset_if_link("StateDirectory", DEFAULT_DATA_ROOT, out);
-    return err == ERR_OK ? reset_if_link("LogsDirectory", LOGS_DIR, out) : err;
+    return err == ERR_OK ? reset_if_link("LogsDirectory", UNIT_PATHS_LOGS_DIR, out) : err;
 }
 
 /* -- Diagnosis --------------------------------------------------------------------------------- */
 
 /* An errno, or 0. A missing directory can be created if its nearest ancestor is writable. */
-static int find_obstacle(const struct use *use)
+static int find_obstacle(const struct unit_path *use)
 {
     char path[PATH_MAX];
+    struct statvfs disk;
 
     memcpy(path, use->path, sizeof path);
     while (access(path, use->is_written ? W_OK : R_OK) != 0) {
-        if (errno != ENOENT || !use->is_written) {
-            return errno;
+        const int obstacle = errno;
+
+        /* Permissions are checked first, but to change them would not be enough. */
+        if (obstacle == EACCES && use->is_written && geteuid() != 0 && !is_in_home(path) &&
+            statvfs(path, &disk) == 0 && (disk.f_flag & ST_RDONLY) != 0) {
+            return EROFS;
+        }
+        if (obstacle != ENOENT || !use->is_written) {
+            return obstacle;
         }
         (void)dirname(path);
     }
     return 0;
 }
 
-static enum err check(const struct use *use, void *data, struct error *error)
+static enum err check(const struct unit_path *use, void *data, struct error *error)
 {
     int obstacle = find_obstacle(use);
 
@@ -255,6 +254,12 @@ static enum err check(const struct use *use, void *data, struct error *error)
             "be allowed to enter its parents",
             use->path);
     }
+    if (obstacle == EACCES) {
+        return error_set(error, ERR_FORBIDDEN,
+            "the server's user may not use %.120s: reckon service confine fixes that, or says why "
+            "it cannot",
+            use->path);
+    }
     if (obstacle == EROFS) {
         return error_set(error, ERR_FORBIDDEN,
             "%.120s is read-only in systemd's sandbox: create the directory, and add it to "
@@ -266,5 +271,5 @@ static enum err check(const struct use *use, void *data, struct error *error)
 
 enum err unit_paths_check(const struct arguments *settings, struct error *error)
 {
-    return for_each_use(SUBCOMMAND_server, settings, check, NULL, error);
+    return unit_paths_for_each(SUBCOMMAND_server, settings, check, NULL, error);
 }

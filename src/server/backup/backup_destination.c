@@ -3,8 +3,10 @@
 
 #include <limits.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/auto.h"
+#include "base/env_posix_user.h"
 #include "server/data_dir.h"
 
 #define PATH_FORMAT "%s/backup-destination"
@@ -60,6 +62,12 @@ enum err backup_destination_load(struct env *env, const char *dir, struct buffer
             *field_of(options, i) = text;
         }
         at += strlen(text) + 1;
+    }
+    /* A server must not have root sign requests with credentials that it cannot read itself. */
+    if (options->credentials != NULL && env_posix_user_controls(path) &&
+        !env_posix_user_can(options->credentials, R_OK)) {
+        return error_set(error, ERR_FORBIDDEN, "%s names %s, which the server's user cannot read",
+            path, options->credentials);
     }
     return ERR_OK;
 }

@@ -23,10 +23,9 @@ struct loader {
     struct error *error;
 };
 
-/* Replace the longest mount point with which `path` begins. */
-static struct bytes on_host(const struct loader *loader, struct bytes path)
+struct bytes admission_config_host_path(struct bytes mounts, struct bytes path, struct arena *arena)
 {
-    struct bytes rest = loader->mounts, found = path, from, to;
+    struct bytes rest = mounts, found = path, from, to;
     size_t longest = 0;
 
     while (text_next(&rest, ',', &to) && text_next(&to, '=', &from)) {
@@ -34,11 +33,16 @@ static struct bytes on_host(const struct loader *loader, struct bytes path)
             memcmp(path.base, from.base, from.size) == 0 &&
             (from.size == path.size || path.base[from.size] == '/')) {
             longest = from.size;
-            found = text_format(loader->arena, "%.*s%.*s", TEXT_OF(to),
+            found = text_format(arena, "%.*s%.*s", TEXT_OF(to),
                 TEXT_OF(bytes_of(path.base + longest, path.size - longest)));
         }
     }
     return found;
+}
+
+static struct bytes on_host(const struct loader *loader, struct bytes path)
+{
+    return admission_config_host_path(loader->mounts, path, loader->arena);
 }
 
 /* Parse the YAML file `name`. A relative name is resolved against the directory of `*path`, and

@@ -21,6 +21,10 @@ struct admission_config_file {
     const char *mounts; /* "FROM=TO,...": directories to replace in the paths inside; or NULL. */
 };
 
+/* Replace the longest of the `mounts` with which `path` begins. Empty if `arena` is full. */
+struct bytes admission_config_host_path(
+    struct bytes mounts, struct bytes path, struct arena *arena);
+
 /* Also sets all `settings` that such a file can have. ERR_INVALID names the file and the field;
  * other errors as client_config_load(). */
 MUST_USE enum err admission_config_load(struct env *env, struct admission_config_file file,

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/service/server_files_linux.h"
+
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/images/folder_linux.h"
+#include "base/auto.h"
+#include "base/try.h"
+#include "cli/service/server_files_linux_impl.h"
+#include "cli/syntax/default_data.h"
+
+bool server_files_announce(const struct server_files *files, const char *path, const char *change)
+{
+    if (files->options.report != NULL) {
+        (void)fprintf(files->options.report, "  %s: %s\n", path, change);
+    }
+    return !files->options.is_dry_run;
+}
+
+bool server_files_allows(const char *path, int mode)
+{
+    AUTO(folder_close) int fd = open(path, O_PATH | O_CLOEXEC);
+    char name[32];
+
+    (void)snprintf(name, sizeof name, "/proc/self/fd/%d", fd);
+    return fd >= 0 && env_posix_user_can(name, mode);
+}
+
+/* -- Parent directories ------------------------------------------------------------------------ */
+
+static bool is_same(const struct stat *status, const char *path)
+{
+    struct stat other;
+
+    return stat(path, &other) == 0 && other.st_dev == status->st_dev &&
+           other.st_ino == status->st_ino;
+}
+
+static bool is_parent(const struct stat *status, const char *path)
+{
+    char copy[PATH_MAX];
+
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    return is_same(status, dirname(copy));
+}
+
+/* reckon creates these directories with mode 0700, and each file in them has its own protection. */
+static bool is_reckons(const struct server_files *files, const struct stat *status)
+{
+    const char *data = files->server->data;
+    const char *name = data != NULL ? strrchr(data, '/') : NULL;
+
+    return status->st_uid == 0 && !is_same(status, "/root") &&
+           (is_same(status, DEFAULT_DATA_ROOT) || is_parent(status, files->config) ||
+               (name != NULL && strcmp(name, "/server") == 0 && is_parent(status, data)));
+}
+
+static enum err open_parent(const struct server_files *files, const char *dir, struct error *error)
+{
+    struct stat status;
+
+    if (stat(dir, &status) != 0 || server_files_allows(dir, X_OK)) {
+        return ERR_OK;
+    }
+    if (!is_reckons(files, &status)) {
+        return error_set(error, ERR_FORBIDDEN,
+            "the user " SERVER_USER " cannot enter %.150s: allow that, or choose another place",
+            dir);
+    }
+    if (server_files_announce(files, dir, "other users may enter it, but not list it") &&
+        chmod(dir, (status.st_mode & ALLPERMS) | S_IXOTH) != 0) {
+        return folder_fail(error, "chmod", dir);
+    }
+    return ERR_OK;
+}
+
+static enum err open_each(const struct server_files *files, const char *path, struct error *error)
+{
+    char dir[PATH_MAX];
+
+    for (const char *end = strchr(path + 1, '/'); end != NULL && end[1] != '\0';
+         end = strchr(end + 1, '/')) {
+        (void)snprintf(dir, sizeof dir, "%.*s", (int)(end - path), path);
+        TRY(open_parent(files, dir, error));
+    }
+    return ERR_OK;
+}
+
+enum err server_files_open_parents(
+    const struct server_files *files, const char *path, struct error *error)
+{
+    char real[PATH_MAX];
+    enum err err = files->options.is_return ? ERR_OK : open_each(files, path, error);
+
+    if (err == ERR_OK && !files->options.is_return && realpath(path, real) != NULL &&
+        strcmp(real, path) != 0) {
+        err = open_each(files, real, error);
+    }
+    if (err != ERR_OK) {
+        error_prefix(error, "%.150s", path);
+    }
+    return err;
+}
+
+/* -- The agent's files ------------------------------------------------------------------------- */
+
+/* The unit hides the default paths too, but only if they exist when the server starts. */
+static enum err protect(const struct server_files *files, const char *path, struct error *error)
+{
+    struct stat status;
+
+    if (path == NULL || files->options.is_return) {
+        return ERR_OK;
+    }
+    if (env_posix_user_controls(path)) {
+        return error_set(error, ERR_FORBIDDEN,
+            "%.200s is the agent's, but lies in a directory of the server: move it", path);
+    }
+    if (stat(path, &status) != 0 || (status.st_mode & S_IRWXO) == 0) {
+        return ERR_OK;
+    }
+    if (server_files_announce(files, path, "it is the agent's, so other users lose their access") &&
+        chmod(path, status.st_mode & ALLPERMS & ~(mode_t)S_IRWXO) != 0) {
+        return folder_fail(error, "chmod", path);
+    }
+    return ERR_OK;
+}
+
+/* -- The settings ------------------------------------------------------------------------------ */
+
+static enum err on_path(const struct unit_path *use, void *data, struct error *error)
+{
+    struct server_files *files = data;
+    struct error own = {0};
+    enum err err = use->is_written ? server_files_transfer_output(files, use, &own)
+                                   : server_files_transfer_input(files, use->flag, use->path, &own);
+
+    if (err != ERR_OK && error->code == ERR_OK) {
+        (void)error_set(error, err, "--%s: %s",
+            arguments_flag(arguments_subcommand(SUBCOMMAND_server), use->flag).name, own.text);
+    }
+    return ERR_OK;
+}
+
+enum err server_files_transfer(struct server_files *files)
+{
+    struct error *error = &files->error, later = {0};
+
+    *error = (struct error){0};
+    /* Whoever can change the settings can have root give them any file. */
+    if (env_posix_user_controls(files->config)) {
+        return error_set(error, ERR_FORBIDDEN,
+            "%.200s lies in a directory of the user " SERVER_USER ": move it", files->config);
+    }
+    (void)!server_files_transfer_input(files, FLAG_config, files->config, error);
+    (void)!protect(files, files->agent->data, error->code == ERR_OK ? error : &later);
+    (void)!protect(files, files->agent->token_file, error->code == ERR_OK ? error : &later);
+    TRY(unit_paths_for_each(SUBCOMMAND_server, files->server, on_path, files, error));
+    return error->code;
+}

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/service/server_user_linux.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/images/folder_linux.h"
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "base/try.h"
+#include "cli/syntax/settings.h"
+
+/* useradd takes the highest free ID of this range, which lies above those of ordinary users and
+ * below systemd's dynamic ones. Images use the usual system IDs, and a process can look into
+ * another that has its ID. Servers that share a backup directory also need equal IDs. */
+#define ID_MIN "60700"
+#define ID_MAX "60742"
+
+enum { ID_EXPECTED = 60742, ARENA_MAX = 4 << 20, MODE_PUBLIC = 0755 };
+
+bool server_user_load(void)
+{
+    struct env_posix_user user;
+    const bool is_found = geteuid() == 0 && env_posix_user_find(SERVER_USER, &user);
+
+    env_posix_user_set(is_found ? &user : NULL);
+    return is_found;
+}
+
+enum err server_user_create(struct env *env, struct error *error)
+{
+    const char *const args[] = {"/usr/sbin/useradd", "--system", "--user-group",
+        "--key=SYS_UID_MIN=" ID_MIN, "--key=SYS_UID_MAX=" ID_MAX, "--key=SYS_GID_MIN=" ID_MIN,
+        "--key=SYS_GID_MAX=" ID_MAX, "--no-create-home", "--home-dir=/nonexistent",
+        "--shell=/usr/sbin/nologin", SERVER_USER, NULL};
+
+    if (server_user_load()) {
+        return ERR_OK;
+    }
+    TRY(service_setup_run(env, args, NULL, error));
+    return server_user_load()
+               ? ERR_OK
+               : error_set(error, ERR_NOT_FOUND, "/etc/passwd has no user " SERVER_USER);
+}
+
+bool server_user_is_enabled(void)
+{
+    return access(SERVER_USER_DROP_IN, F_OK) == 0;
+}
+
+enum err server_user_find_drop_in(char out_path[PATH_MAX], struct error *error)
+{
+    return service_setup_find_installed("/share/reckon/server-user.conf", out_path)
+               ? ERR_OK
+               : error_set(error, ERR_NOT_FOUND,
+                     "share/reckon/server-user.conf is missing: install reckon's package");
+}
+
+/* It is a link, so that upgrades update the settings. */
+enum err server_user_enable(bool is_enabled, struct error *error)
+{
+    static const char *const dirs[] = {
+        "/etc/systemd", "/etc/systemd/system", SERVER_USER_DROP_IN_DIR};
+    char target[PATH_MAX];
+
+    if (is_enabled && server_user_is_enabled()) {
+        return ERR_OK;
+    }
+    if (unlink(SERVER_USER_DROP_IN) != 0 && errno != ENOENT) {
+        return folder_fail(error, "remove", SERVER_USER_DROP_IN);
+    }
+    if (!is_enabled) {
+        return ERR_OK;
+    }
+    TRY(server_user_find_drop_in(target, error));
+    for (size_t i = 0; i < sizeof dirs / sizeof dirs[0]; i++) {
+        (void)mkdir(dirs[i], MODE_PUBLIC);
+    }
+    return symlink(target, SERVER_USER_DROP_IN) == 0
+               ? ERR_OK
+               : folder_fail(error, "create", SERVER_USER_DROP_IN);
+}
+
+enum err server_user_transfer(const struct service_setup *server,
+    struct server_files_options options, bool *out_has_moved_backup, struct error *error)
+{
+    AUTO(service_setup_close) struct service_setup agent = {0};
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct arguments settings = {0};
+    struct server_files files = {.env = server->env,
+        .user = {.uid = ID_EXPECTED, .gid = ID_EXPECTED},
+        .config = server->path,
+        .server = &settings,
+        .agent = &agent.settings,
+        .options = options};
+    enum err err;
+
+    if (!env_posix_user_find(SERVER_USER, &files.user) && !options.is_dry_run) {
+        return error_set(error, ERR_NOT_FOUND,
+            "the user " SERVER_USER " is missing: run reckon service confine");
+    }
+    TRY(settings_apply(buffer_bytes(&server->text), server->subcommand, &settings, &arena, error));
+    /* A machine need not have an agent. */
+    (void)!service_setup_open(
+        &agent, server->env, SUBCOMMAND_agent, server->config_dir, &(struct error){0});
+    env_posix_user_set(&files.user);
+    err = server_files_transfer(&files);
+    (void)server_user_load();
+    if (out_has_moved_backup != NULL) {
+        *out_has_moved_backup = files.has_moved_backup;
+    }
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", files.error.text);
+}
+
+void server_user_check(doctor_finding_fn on_finding, void *data)
+{
+    static const struct doctor_finding confined = {
+        .name = "user", .text = "the server's service runs as the user " SERVER_USER};
+    static const struct doctor_finding root = {.name = "user",
+        .state = DOCTOR_WARNING,
+        .text = "the server's service runs as root, without a system call filter",
+        .next = "reckon service confine"};
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(service_setup_close) struct service_setup server = {0};
+    char dir[PATH_MAX], drop_in[PATH_MAX];
+    struct error ignored = {0};
+
+    service_setup_find_config(dir);
+    if (server_user_find_drop_in(drop_in, &ignored) == ERR_OK && env_posix_create(&env) == ERR_OK &&
+        service_setup_open(&server, env, SUBCOMMAND_server, dir, &ignored) == ERR_OK &&
+        server.is_member) {
+        on_finding(data, server_user_is_enabled() ? &confined : &root);
+    }
+}

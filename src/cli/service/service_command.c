@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reckon service: switches reckon-server.service between root and its own user.
+ */
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/images/folder_linux.h"
+#include "base/auto.h"
+#include "base/env_posix.h"
+#include "base/try.h"
+#include "cli/output/shown_print.h"
+#include "cli/service/server_user_linux.h"
+
+#define UNIT "reckon-server"
+
+struct service {
+    struct env *env;
+    char config_dir[PATH_MAX];
+    struct service_setup server;
+    bool has_systemd; /* False in a chroot or a container. */
+    bool has_moved_backup;
+};
+
+static void service_deinit(struct service *service)
+{
+    service_setup_close(&service->server);
+    env_posix_destroy(&service->env);
+}
+
+static enum err service_init(
+    struct service *service, const struct arguments *arguments, struct error *error)
+{
+    if (geteuid() != 0) {
+        return error_set(error, ERR_FORBIDDEN, "run this command as root");
+    }
+    if (arguments->config_dir != NULL) {
+        TRY(folder_path(service->config_dir, error, "%s", arguments->config_dir));
+    } else {
+        service_setup_find_config(service->config_dir);
+    }
+    service->has_systemd = folder_has("/run/systemd/system");
+    TRY(env_posix_create(&service->env));
+    return service_setup_open(
+        &service->server, service->env, SUBCOMMAND_server, service->config_dir, error);
+}
+
+static enum exit_code finish(const char *words, enum err err, const struct error *error)
+{
+    if (err == ERR_OK) {
+        return EXIT_CODE_OK;
+    }
+    (void)fflush(stdout);
+    shown_text_print_error(words, err, error);
+    return EXIT_CODE_FAILED;
+}
+
+/* -- Switching --------------------------------------------------------------------------------- */
+
+/* `unit` may be NULL. */
+static enum err systemctl(
+    const struct service *service, const char *verb, const char *unit, struct error *error)
+{
+    const char *const args[] = {"systemctl", verb, unit, NULL};
+
+    return service->has_systemd ? service_setup_run(service->env, args, NULL, error) : ERR_OK;
+}
+
+/* The drop-in exists whenever the user has any of the files. After an interruption, the unit's
+ * `reckon service prepare` therefore gives it the rest. */
+static enum err apply(
+    struct service *service, bool is_confined, bool moves_backup, struct error *error)
+{
+    const struct server_files_options options = {
+        .is_return = !is_confined, .moves_backup = moves_backup};
+
+    if (is_confined) {
+        TRY(server_user_enable(true, error));
+        TRY(systemctl(service, "daemon-reload", NULL, error));
+    }
+    TRY(server_user_transfer(&service->server, options, &service->has_moved_backup, error));
+    if (!is_confined) {
+        TRY(server_user_enable(false, error));
+        TRY(systemctl(service, "daemon-reload", NULL, error));
+    }
+    return service->server.was_active ? systemctl(service, "start", UNIT, error) : ERR_OK;
+}
+
+static enum err go_back(struct service *service, bool was_confined, struct error *error)
+{
+    const char *const journal[] = {"journalctl", "--no-pager", "-n", "10", "-u", UNIT, NULL};
+    const struct error cause = *error;
+
+    (void)!systemctl(service, "stop", UNIT, NULL);
+    if (service->server.was_active) {
+        (void)!service_setup_run(service->env, journal, NULL, NULL);
+    }
+    if (apply(service, was_confined, service->has_moved_backup, error) != ERR_OK) {
+        error_prefix(error, "%.200s; going back failed too", cause.text);
+        return error->code;
+    }
+    return error_set(error, cause.code, "%.400s; the service is back to the user %s", cause.text,
+        was_confined ? SERVER_USER : "root");
+}
+
+static enum err print_plan(const struct service *service, bool is_confined, struct error *error)
+{
+    const struct server_files_options options = {
+        .is_return = !is_confined, .is_dry_run = true, .moves_backup = true, .report = stdout};
+    char drop_in[PATH_MAX];
+
+    if (is_confined) {
+        TRY(server_user_find_drop_in(drop_in, error));
+    }
+    printf("Changes that make " UNIT ".service run as the user %s:\n",
+        is_confined ? SERVER_USER : "root");
+    if (is_confined && !server_user_load()) {
+        printf("  /etc/passwd, /etc/group: " SERVER_USER " is added\n");
+    }
+    if (is_confined != server_user_is_enabled()) {
+        printf("  " SERVER_USER_DROP_IN ": it is %s\n", is_confined ? "added" : "removed");
+    }
+    return server_user_transfer(&service->server, options, NULL, error);
+}
+
+static enum err switch_user(
+    const struct arguments *arguments, bool is_confined, struct error *error)
+{
+    AUTO(service_deinit) struct service service = {0};
+    const bool was_confined = server_user_is_enabled();
+
+    TRY(service_init(&service, arguments, error));
+    if (!is_confined && !was_confined && !server_user_load()) {
+        printf(UNIT ".service already runs as root\n");
+        return ERR_OK;
+    }
+    if (print_plan(&service, is_confined, error) != ERR_OK) {
+        error_prefix(error, "nothing was changed");
+        return error->code;
+    }
+    if (arguments->dry_run) {
+        printf("dry run: nothing was changed\n");
+        return ERR_OK;
+    }
+    TRY(server_user_create(service.env, error));
+    if (service.has_systemd) {
+        TRY(service_setup_stop(&service.server, error));
+    }
+    if (apply(&service, is_confined, true, error) != ERR_OK) {
+        return go_back(&service, was_confined, error);
+    }
+    printf(service.server.was_active ? "the server was restarted, and runs as %s\n"
+                                     : "the server is stopped, and will run as %s\n",
+        is_confined ? SERVER_USER : "root");
+    return ERR_OK;
+}
+
+enum exit_code run_service_confine(const struct arguments *arguments)
+{
+    struct error error = {0};
+
+    return finish("service confine", switch_user(arguments, true, &error), &error);
+}
+
+enum exit_code run_service_unconfine(const struct arguments *arguments)
+{
+    struct error error = {0};
+
+    return finish("service unconfine", switch_user(arguments, false, &error), &error);
+}
+
+/* -- Before each start ------------------------------------------------------------------------- */
+
+static enum err prepare(const struct arguments *arguments, struct error *error)
+{
+    AUTO(service_deinit) struct service service = {0};
+    const struct server_files_options options = {.creates = true, .report = stdout};
+    enum err err = service_init(&service, arguments, error);
+
+    /* With invalid settings, the server still gets server.yaml, so that it reports them. */
+    if (err != ERR_OK && service.server.former.size == 0) {
+        return err;
+    }
+    return server_user_transfer(&service.server, options, NULL, error);
+}
+
+enum exit_code run_service_prepare(const struct arguments *arguments)
+{
+    struct error error = {0};
+
+    return finish("service prepare", prepare(arguments, &error), &error);
+}
