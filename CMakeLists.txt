@@ -129,20 +129,28 @@ add_custom_command(OUTPUT ${schema_constants}
         ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_rules.py
         ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_index.py
         ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_constraints.py ${schema_tables} VERBATIM)
+file(GLOB history_tables CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/schema/history/*.def)
+set(history_inputs ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_history.py ${history_tables}
+    ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_tables.py ${schema_tables})
 set(field_tables ${CMAKE_CURRENT_BINARY_DIR}/generated/field_tables.c)
 add_custom_command(OUTPUT ${field_tables}
     BYPRODUCTS ${CMAKE_CURRENT_BINARY_DIR}/generated/schema/field_paths.h
+        ${CMAKE_CURRENT_BINARY_DIR}/generated/schema/history_paths.h
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_fields.py
         ${CMAKE_CURRENT_BINARY_DIR}/generated ${schema_tables}
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_fields.py
-        ${CMAKE_CURRENT_SOURCE_DIR}/src/schema/field/external.def
-        ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_tables.py ${schema_tables} VERBATIM)
+        ${CMAKE_CURRENT_SOURCE_DIR}/src/schema/field/external.def ${history_inputs} VERBATIM)
+set(history_openapi ${CMAKE_CURRENT_BINARY_DIR}/generated/history_openapi.c)
+add_custom_command(OUTPUT ${history_openapi}
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tools/schema_history.py
+        ${history_openapi} ${PROJECT_VERSION} ${schema_tables}
+    DEPENDS ${history_inputs} VERBATIM)
 # Generate C constants from this machine's time zone database.
 set(time_zones ${CMAKE_CURRENT_BINARY_DIR}/generated/time_zones.c)
 add_custom_command(OUTPUT ${time_zones}
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/tools/time_zones.py ${time_zones}
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/tools/time_zones.py VERBATIM)
-target_sources(schema PRIVATE ${schema_constants} ${field_tables} ${time_zones})
+target_sources(schema PRIVATE ${schema_constants} ${field_tables} ${history_openapi} ${time_zones})
 
 reckon_module(server history controllers api writer log state security schema base PkgConfig::EXPAT)
 

@@ -2,11 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Generate the typed field paths of src/schema/field/field.h from the schema tables.
 
-    schema_fields.py DIRECTORY TABLE...   write schema/field_paths.h and field_tables.c there
+    schema_fields.py DIRECTORY TABLE...   write schema/*_paths.h and field_tables.c there
 
 Each schema structure becomes a C struct that has one byte for itself and one for each field, with
 nested structures embedded. A field path is therefore a C member expression, and its offset is a
-unique index into the table of steps. The structures of EXTERNAL_TABLE are always included.
+unique index into the table of steps. The structures of EXTERNAL_TABLE are always included. Those of
+the history API follow all others, and have a header of their own.
 """
 
 import collections
@@ -18,6 +19,7 @@ from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 sys.dont_write_bytecode = True  # The build must not write into the source tree.
 schema_tables = importlib.import_module("schema_tables")  # It has no type annotations.
+schema_history = importlib.import_module("schema_history")
 
 # C keywords and predefined macros get a trailing underscore.
 RESERVED = {"bool", "continue", "default", "enum", "int", "linux", "static", "stdin"}
@@ -81,13 +83,8 @@ def add_generic_types(types: Types) -> None:
                          "status": Member("struct", "WorkloadStatus")}
 
 
-def add_external_types(types: Types) -> None:
-    """Types for documents that the API does not serve. They may refer to any other type."""
-    tables = schema_tables.Tables()
-    try:
-        tables.read(EXTERNAL_TABLE)
-    except schema_tables.Bad as bad:
-        sys.exit("%s: %s" % (tables.where, bad))
+def add_document_types(types: Types, tables: Any) -> None:
+    """Types for documents that are not API objects. They may refer to any other type."""
     known = set(types) | {struct.name for struct in tables.structs.values()}
     for struct in tables.structs.values():
         if struct.name in types:
@@ -101,23 +98,9 @@ def add_external_types(types: Types) -> None:
             types[struct.name][field.name] = Member(member_type, field.target)
 
 
-def read_types(paths: List[str]) -> Types:
-    """All types, each after those that it embeds."""
-    tables = schema_tables.Tables()
-    try:
-        for path in paths:
-            tables.read(path)
-        tables.finish()
-    except schema_tables.Bad as bad:
-        sys.exit("%s: %s" % (tables.where, bad))
-    lists = {kind.list for kind in tables.kinds}
-    structs = [struct for struct in tables.structs.values() if struct not in lists]
-    names = type_names(structs)
-    types = {names[struct.full]: {field.name: member_of(field, names) for field in struct.fields}
-             for struct in structs}
-    add_generic_types(types)
-    add_external_types(types)
-    ordered: Types = {}
+def in_order(types: Types, first: Types) -> Types:
+    """The types of `first`, and then the others, each after those that it embeds."""
+    ordered = dict(first)
 
     def visit(name: str) -> None:
         for member in types[name].values():
@@ -130,18 +113,56 @@ def read_types(paths: List[str]) -> Types:
     return ordered
 
 
-def header_lines(types: Types) -> Iterator[str]:
-    yield from [BANNER, "#ifndef SCHEMA_FIELD_PATHS_H", "#define SCHEMA_FIELD_PATHS_H"]
-    for name, reads in READS.items():
-        yield "union field_is_%s { char as_%s; };" % (name, ", as_".join(reads.split()))
+def read_tables(paths: List[str], has_kinds: bool) -> Any:
+    tables = schema_tables.Tables()
+    try:
+        for path in paths:
+            tables.read(path)
+        if has_kinds:
+            tables.finish()
+    except schema_tables.Bad as bad:
+        sys.exit("%s: %s" % (tables.where, bad))
+    return tables
+
+
+def read_types(paths: List[str]) -> Types:
+    """All types but those of the history API."""
+    tables = read_tables(paths, has_kinds=True)
+    lists = {kind.list for kind in tables.kinds}
+    structs = [struct for struct in tables.structs.values() if struct not in lists]
+    names = type_names(structs)
+    types = {names[struct.full]: {field.name: member_of(field, names) for field in struct.fields}
+             for struct in structs}
+    add_generic_types(types)
+    add_document_types(types, read_tables([str(EXTERNAL_TABLE)], has_kinds=False))
+    return in_order(types, {})
+
+
+def with_history_types(types: Types) -> Types:
+    extended = dict(types)
+    add_document_types(extended, schema_history.read_tables())
+    return in_order(extended, types)
+
+
+def header_lines(stem: str, types: Types, declared: Types) -> Iterator[str]:
+    """`declared` are the types of schema/field_paths.h, if this is another header."""
+    guard = "SCHEMA_%s_H" % stem.upper()
+    yield from [BANNER, "#ifndef " + guard, "#define " + guard]
+    if declared:
+        yield '#include "schema/field_paths.h"'
+    else:
+        for name, reads in READS.items():
+            yield "union field_is_%s { char as_%s; };" % (name, ", as_".join(reads.split()))
     for name, members in types.items():
+        if name in declared:
+            continue
         yield "struct fields_%s {\n    char as_container;" % name
         for key, member in members.items():
             c_type = ("struct fields_%s" % member.target if member.type == "struct"
                       else "union field_is_" + member.type)
             yield "    %s %s;" % (c_type, identifier(key))
         yield "};"
-    yield "struct field_paths {"
+    yield "struct %s {" % stem
     yield from ("    struct fields_%s %s;" % (name, name) for name in types)
     yield from ["};", "#endif"]
 
@@ -159,9 +180,10 @@ def table_lines(types: Types) -> Iterator[str]:
     for name in types:
         steps.append((0, 0))
         add_members(name, 0)
-    yield from [BANNER, '#include "schema/field/field_impl.h"']
-    yield '_Static_assert(sizeof(struct field_paths) == %d, "one byte per path");' % len(steps)
-    yield '_Static_assert(sizeof(struct field_paths) <= UINT16_MAX, "a path fits a field_id");'
+    yield from [BANNER, '#include "schema/field/field_impl.h"',
+                '#include "schema/history_paths.h"']
+    yield '_Static_assert(sizeof(struct history_paths) == %d, "one byte per path");' % len(steps)
+    yield '_Static_assert(sizeof(struct history_paths) <= UINT16_MAX, "a path fits a field_id");'
     yield "const struct field_key field_keys[] = {"
     yield from ('    {"%s", %d},' % (key, len(key)) for key in keys)
     yield "};\nconst struct field_step field_steps[] = {"
@@ -169,16 +191,23 @@ def table_lines(types: Types) -> Iterator[str]:
     yield "};"
 
 
+def write_header(directory: pathlib.Path, stem: str, types: Types, declared: Types) -> None:
+    header = directory / "schema" / (stem + ".h")
+    text = "\n".join(header_lines(stem, types, declared)) + "\n"
+    header.parent.mkdir(parents=True, exist_ok=True)
+    # Many sources include the header, so an unchanged one keeps its modification time.
+    if not header.exists() or header.read_text() != text:
+        header.write_text(text)
+
+
 def main() -> None:
     if len(sys.argv) < 3:
         sys.exit(__doc__)
     directory, types = pathlib.Path(sys.argv[1]), read_types(sys.argv[2:])
-    header, text = directory / "schema/field_paths.h", "\n".join(header_lines(types)) + "\n"
-    header.parent.mkdir(parents=True, exist_ok=True)
-    # Most sources include the header, so an unchanged one keeps its modification time.
-    if not header.exists() or header.read_text() != text:
-        header.write_text(text)
-    (directory / "field_tables.c").write_text("\n".join(table_lines(types)) + "\n")
+    all_types = with_history_types(types)
+    write_header(directory, "field_paths", types, {})
+    write_header(directory, "history_paths", all_types, types)
+    (directory / "field_tables.c").write_text("\n".join(table_lines(all_types)) + "\n")
 
 
 if __name__ == "__main__":

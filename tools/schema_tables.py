@@ -106,6 +106,7 @@ class Tables:
         self.package = None
         self.order = []
         self.releases = {}
+        self.routes = []
 
     def read(self, path):
         self.current = self.subject = None
@@ -150,6 +151,10 @@ class Tables:
             self.current = self.subject = Kind(*self.group[:2], words[1], words[2:])
             self.current.where, self.current.package = self.where, self.package
             self.kinds.append(self.current)
+        elif words[0] == "route" and len(words) > 3:  # Its fields are its parameters.
+            self.current = self.subject = Struct(self.package, words[2], self.where)
+            options = dict(word.partition("=")[::2] for word in words[3:])
+            self.routes.append((self.current, {"method": words[1].lower(), **options}))
         elif words[0] == "struct":
             struct = Struct(self.package, words[1], self.where)
             for word in words[2:]:

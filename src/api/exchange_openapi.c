@@ -4,6 +4,7 @@
 #include "api/registered/exchange_registered.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "schema/history/history_openapi.h"
 
 #define PROTOBUF_V2 "application/com.github.proto-openapi.spec.v2"
 #define PROTOBUF_V3 "application/com.github.proto-openapi.spec.v3"
@@ -130,6 +131,17 @@ static void answer_document(struct exchange *exchange, struct openapi_store *sto
     }
 }
 
+static void answer_history(struct exchange *exchange)
+{
+    static const char *const types[] = {"application/json", NULL};
+
+    if (choose_form(exchange, types) >= 0) {
+        answer_written(exchange,
+            buffer_append(&exchange->reply.body, history_openapi.base, history_openapi.size),
+            types[0]);
+    }
+}
+
 void exchange_answer_openapi(struct exchange *exchange)
 {
     struct openapi_store *store = &exchange->shared->openapi;
@@ -148,6 +160,8 @@ void exchange_answer_openapi(struct exchange *exchange)
         answer_written(exchange,
             err == ERR_OK ? exchange_add_openapi_paths(exchange, &exchange->reply.body) : err,
             "text/plain; charset=utf-8"); /* As Kubernetes. */
+    } else if (text_is(exchange->route.document, HISTORY_OPENAPI_PLACE)) {
+        answer_history(exchange);
     } else {
         answer_document(exchange, store);
     }

@@ -15,7 +15,8 @@ set_tests_properties(history-e2e/past PROPERTIES LABELS history-e2e ${computes}
 add_executable(retry_run retry_run.c)
 target_link_libraries(retry_run PRIVATE test_support)
 
-foreach(name aged changes commands compressed hunks informers kinds merge witness redaction tenants)
+foreach(name aged changes commands compressed hunks informers kinds merge openapi witness redaction
+        tenants)
     add_test(NAME history-e2e/${name}
         COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
             $<TARGET_FILE:reckon>)

@@ -12,6 +12,7 @@ import random
 import sys
 import urllib.parse
 
+from tests.history import specification
 from tests.programs import harness
 from tests.releases.generator import Generator, Step
 from tests.rollback import cluster as clusters
@@ -81,6 +82,7 @@ def main():
     harness.enter("helm", "argocd", *["kubernetes"] * options.kubernetes)
     with clusters.start(options.reckon, options.kubernetes) as cluster:
         cluster.start_mirror(flags=())
+        specification.observe(cluster.mirror, cluster.client)
         generator = Generator(cluster, random.Random(seeds.choose()))
         try:
             for step in () if options.count else STEPS:

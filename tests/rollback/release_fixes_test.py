@@ -16,6 +16,7 @@ import os
 import re
 import sys
 
+from tests.history import specification
 from tests.programs import harness
 from tests.programs.harness import expect
 from tests.releases import argo_cd
@@ -146,6 +147,7 @@ class Team(User):
         self.transcript = ""
         wait_for("the incident is listed", has_cause, retry_on=())
         print(self.output, flush=True)
+        self.cluster.client.get("/record/incidents?namespace=" + self.name)  # Checks its schema.
         named = re.search(r"release: +(\S+/\S+)", self.output)
         expect(re.fullmatch(release, named[1] if named else ""), "the release is %r" % release)
         return COMMAND.findall(self.output)
@@ -432,6 +434,7 @@ def main(reckon, *words):
     failures = []
     with contextlib.ExitStack() as stack:
         cluster = Simulation(stack, os.path.abspath(reckon), is_kubernetes=False)
+        specification.observe(cluster.client)
         cluster.environment.update(argo_cd.FRUGAL_GO)
         if has_argo_cd:
             start_argo_cd(cluster)

@@ -15,6 +15,7 @@ import sys
 import tempfile
 
 from tests.e2e import machine
+from tests.history import specification
 from tests.programs.harness import expect
 from tests.support.polling import wait_for
 
@@ -38,6 +39,7 @@ def steps(response, first=1, last=sys.maxsize):
 class Case:
     def __init__(self, here, seed):
         self.here, self.api, self.name = here, here.connect(), "case-%d" % seed
+        specification.observe(self.api)
         self.dice, self.has = random.Random(seed), set()
         while not self.has & {"immutable", "selector", "policy", "large"}:
             self.has = {name for name, share in FEATURES.items() if self.dice.random() < share}

@@ -32,7 +32,8 @@ LOOKUPS = {"doc_lookup": PATH, "doc_get": KEY, "object_peek_text": TWO_KEYS,
 CALL = re.compile(r"\b([a-z_]\w*)\(")
 TEXT = re.compile(r'(?:bytes_of_string\(\s*)?(?:"([^"\\]*)"|(\w+))\s*\)?$')
 # The typed macros that use only the last key of a path, and which argument that path is.
-SINGLE_KEY = {"KEY_OF": 0, "PATH_TO": 1, "SET_FIELD": 2, "FOR_EACH_IN": 4}
+SINGLE_KEY = {"KEY_OF": 0, "PATH_TO": 1, "SET_FIELD": 2, "FOR_EACH_IN": 4, "SET_TEXT": 2,
+              "KEY_BYTES": 0}
 
 
 class Schema:

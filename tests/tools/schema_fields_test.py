@@ -14,11 +14,14 @@ PAIRS = [("GET(doc, Pod.spec.nodename)", "GET(doc, Pod.spec.nodeName)"),
          ("GET_INT(doc, Pod.spec.nodeName)", "GET_INT(doc, ServicePort.targetPort)"),
          ("GET_TEXT(doc, ServicePort.port)", "GET_TEXT(doc, ServicePort.targetPort)"),
          ("GET_BOOL(doc, Condition.status)", "GET_BOOL(doc, Workload.spec.paused)"),
-         ("GET_LIST(doc, Object.metadata.labels)", "GET_COUNT(doc, Object.metadata.labels)")]
+         ("GET_LIST(doc, Object.metadata.labels)", "GET_COUNT(doc, Object.metadata.labels)"),
+         ("GET_INT(doc, Change.who.revison)", "GET_INT(doc, WhyStep.who.revision)"),
+         ("GET_BOOL(doc, Plan.verdict)", "GET_TEXT(doc, ApplyResult.verdict)")]
 
 
 def compiles(lookup):
-    source = '#include "schema/field/field.h"\nvoid f(struct doc *doc) { (void)%s; }\n' % lookup
+    source = ('#include "schema/history/history_field.h"\n'
+              "void f(struct doc *doc) { (void)%s; }\n" % lookup)
     return subprocess.run([*sys.argv[1:], "-fsyntax-only", "-xc", "-"], input=source, text=True,
                           capture_output=True, check=False).returncode == 0
 
