@@ -3,6 +3,7 @@
 
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "schema/history/history_field.h"
 #include "schema/moment.h"
 #include "schema/tree.h"
 #include "state/fork.h"
@@ -22,7 +23,7 @@ bool view_is_mirror(const struct view *view)
 
 struct bytes mirror_rbac_stale_since(const struct object *mirror)
 {
-    return mirror != NULL ? object_peek_text(mirror, "status", "rbacStaleSince")
+    return mirror != NULL ? object_peek_text(mirror, "status", KEY_OF(MirrorStatus.rbacStaleSince))
                           : bytes_of(NULL, 0);
 }
 
@@ -50,8 +51,8 @@ enum err mirror_read(const struct view *view, struct arena *arena, struct doc *o
         return err;
     }
     status = tree_at(&body, "status");
-    if (status == NULL || status->type != DOC_OBJECT || tree_at(status, "gaps") == NULL ||
-        tree_at(status, "gaps")->type != DOC_ARRAY) {
+    if (status == NULL || status->type != DOC_OBJECT || !HAS(status, MirrorStatus.gaps) ||
+        GET(status, MirrorStatus.gaps)->type != DOC_ARRAY) {
         return ERR_CORRUPT;
     }
     *out_status = *status;
@@ -69,13 +70,14 @@ uint64_t mirror_time_ms(const struct doc *object, const char *key)
 
 const struct doc *mirror_gap_at(const struct doc *status, uint64_t time_ms)
 {
-    const struct doc *gaps = tree_at(status, "gaps");
+    const struct doc *gaps = GET(status, MirrorStatus.gaps);
 
     for (uint32_t i = tree_count(gaps); i > 0; i--) {
         const struct doc *gap = &gaps->elements[i - 1];
-        uint64_t to_ms = mirror_time_ms(gap, "to");
+        uint64_t to_ms = mirror_time_ms(gap, KEY_OF(MirrorGap.to));
 
-        if (mirror_time_ms(gap, "from") <= time_ms && (to_ms == 0 || time_ms < to_ms)) {
+        if (mirror_time_ms(gap, KEY_OF(MirrorGap.from)) <= time_ms &&
+            (to_ms == 0 || time_ms < to_ms)) {
             return gap;
         }
     }

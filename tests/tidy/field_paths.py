@@ -4,7 +4,7 @@
 A lookup of a misspelled field compiles and reads as "unset". Each literal path must therefore lead
 through the schema tables, starting at any structure. Nested lookups count as one path, and a
 function that passes a parameter on to a lookup is a lookup itself. Fields of other documents (OCI
-images, kubeconfigs, history results) are listed in other_fields.txt.
+images, kubeconfigs) are listed in other_fields.txt. The history API has only typed paths.
 """
 
 import json

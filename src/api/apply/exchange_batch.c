@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "schema/history/history_field.h"
 #include "state/registry/type_registry.h"
 
 enum {
@@ -94,10 +95,10 @@ static void merge_documents(struct exchange *exchange)
 
     rollback->scopes = link_changes(batch, &unchanged);
     rollback->more = doc_object();
-    tree_set(tree, &rollback->more, "unchanged", doc_uint(unchanged));
-    tree_set(tree, &rollback->more, "warnings", batch->warnings);
+    SET_FIELD(tree, &rollback->more, ApplyResult.unchanged, doc_uint(unchanged));
+    SET_FIELD(tree, &rollback->more, ApplyResult.warnings, batch->warnings);
     if (batch->not_checked.count > 0) {
-        tree_set(tree, &rollback->more, "notChecked", batch->not_checked);
+        SET_FIELD(tree, &rollback->more, ApplyResult.notChecked, batch->not_checked);
     }
     if (rollback->scopes != NULL && exchange_batch_has_deadline(batch) &&
         !exchange_batch_add_deadline(exchange)) {

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "history/diff/renames.h"
 #include "history/rollback/rollback.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 /* Bytes of JSON, so that the additions cannot make a response too large. */
 enum { OBJECT_MAX = 3 << 20, TOTAL_MAX = 8 << 20 };
@@ -87,7 +87,7 @@ static void show_contents(struct tree *tree, const struct rollback_step *step,
 
     diff_find(tree, step->kind, NULL, wanted, 0, &diff);
     diff_put_metadata_last(tree, &diff);
-    tree_set(tree, change, "contents", diff_doc(tree, &diff));
+    SET_FIELD(tree, change, PlanChange.contents, diff_doc(tree, &diff));
 }
 
 void exchange_batch_show_contents(struct exchange *exchange, struct tree *tree, struct doc *changes)
@@ -97,7 +97,8 @@ void exchange_batch_show_contents(struct exchange *exchange, struct tree *tree, 
     size_t room = TOTAL_MAX;
 
     FOR_EACH (change, changes) {
-        renames_add(&renames, tree, tree_text(change, "namespace"), tree_at(change, "fields"));
+        renames_add(
+            &renames, tree, GET_TEXT(change, PlanChange.namespace), GET(change, PlanChange.fields));
     }
     for (uint32_t i = 0; i < changes->count && i < plan->count; i++) {
         const struct rollback_step *step = &plan->steps[i];

@@ -7,7 +7,7 @@
 #include "history/rollback/execution/rollback_deadline.h"
 #include "history/rollback/execution/rollback_health.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_doc.h"
 #include "writer/admission/admission_level.h"
 
@@ -135,7 +135,7 @@ bool exchange_batch_add_deadline(struct exchange *exchange)
     SET_FIELD(tree, &deadline.doc, RollbackDeadline.spec, describe_spec(exchange, tree));
     SET_FIELD(tree, &deadline.doc, RollbackDeadline.status, status);
     if (!exchange->is_dry_run) {
-        tree_set(tree, &rollback->more, "deadline", deadline.doc);
+        SET_FIELD(tree, &rollback->more, ApplyResult.deadline, deadline.doc);
     }
     err = admission_level_check(&admission);
     if (err == ERR_OK) {

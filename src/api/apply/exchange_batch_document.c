@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "base/text_match.h"
 #include "base/utf8.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/registry/type_registry.h"
 
 #define WARNING_PREFIX "Warning: 299 - \""
@@ -84,8 +84,8 @@ void exchange_batch_add_unchecked(
     struct tree *tree = &exchange->past.back.rollback->writing.tree;
     struct doc omission = doc_object();
 
-    tree_set(tree, &omission, "reason", doc_text(reason));
-    tree_set(tree, &omission, "message", tree_copy_text(tree, message));
+    SET_FIELD(tree, &omission, Omission.reason, doc_text(reason));
+    SET_FIELD(tree, &omission, Omission.message, tree_copy_text(tree, message));
     tree_append(tree, &exchange_batch_of(exchange)->not_checked, omission);
 }
 
@@ -109,8 +109,8 @@ static void list_errors(
     for (unsigned i = 0; i < count; i++) {
         tree_append(&tree, &errors, doc_string(causes[i].message));
     }
-    tree_set(&tree, &response, "refused", doc_uint(exchange_batch_of(exchange)->errors));
-    tree_set(&tree, &response, "errors", errors);
+    SET_FIELD(&tree, &response, ApplyResult.refused, doc_uint(exchange_batch_of(exchange)->errors));
+    SET_FIELD(&tree, &response, ApplyResult.errors, errors);
     if (exchange_check(exchange, tree.err)) {
         exchange_answer(exchange, 200, &response);
     }

@@ -7,7 +7,7 @@
 #include "api/errors/exchange_errors.h"
 #include "base/text.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
@@ -78,7 +78,8 @@ bool exchange_batch_add_namespace(struct exchange *exchange, struct doc *request
     const struct rollback_scope scope = {
         .kind = builtin_kind(KIND_NAMESPACE), .name = release->destination};
     const struct object_key key = rollback_scope_key(&scope);
-    struct doc *items = tree_member(request, "items"), *sources = tree_member(request, "sources");
+    struct doc *items = tree_member(request, KEY_OF(ApplyRequest.items)),
+               *sources = tree_member(request, KEY_OF(ApplyRequest.sources));
     struct doc manifest = doc_object(), metadata = doc_object();
     struct tree tree = {.arena = &exchange->arena};
 

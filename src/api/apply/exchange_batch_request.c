@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "history/rollback/execution/rollback_deadline.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 
 enum { ZSTD_FIRST_BYTE = 0x28, MANAGER_MAX = 128 };
@@ -115,8 +115,9 @@ static void order_documents(struct exchange_batch *batch)
 static bool read_documents(struct exchange *exchange, const struct doc *request)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);
-    const struct doc *items = tree_at(request, "items"), *sources = tree_at(request, "sources");
-    bool prunes = tree_at(request, "applySet") != NULL || tree_at(request, "release") != NULL;
+    const struct doc *items = GET(request, ApplyRequest.items),
+                     *sources = GET(request, ApplyRequest.sources);
+    bool prunes = HAS(request, ApplyRequest.applySet) || HAS(request, ApplyRequest.release);
 
     if (tree_count(items) == 0 || items->type != DOC_ARRAY) {
         return exchange_bad_request(exchange, "items: expected a list of at least one object");
@@ -159,12 +160,12 @@ static bool read_options(struct exchange *exchange, const struct doc *request)
     struct exchange_batch *batch = exchange_batch_of(exchange);
     const struct rbac_action check = {
         .verb = bytes_of_string("post"), .path = bytes_of_string("/record/check")};
-    const bool has_release = tree_at(request, "release") != NULL;
+    const bool has_release = HAS(request, ApplyRequest.release);
 
-    batch->manager = tree_text(request, "fieldManager");
-    batch->is_forced = tree_is_true(request, "force");
+    batch->manager = GET_TEXT(request, ApplyRequest.fieldManager);
+    batch->is_forced = GET_BOOL(request, ApplyRequest.force);
     batch->is_check = exchange->is_dry_run && exchange_may(exchange, &check);
-    batch->lists_errors = tree_is_true(request, "listErrors");
+    batch->lists_errors = GET_BOOL(request, ApplyRequest.listErrors);
     if (batch->manager.size > MANAGER_MAX) {
         return exchange_bad_request(exchange, "fieldManager: expected at most 128 bytes");
     }
@@ -172,10 +173,11 @@ static bool read_options(struct exchange *exchange, const struct doc *request)
         return exchange_bad_request(exchange, "release and listErrors require dryRun");
     }
     if (has_release &&
-        (tree_at(request, "applySet") != NULL || exchange_batch_has_deadline(batch))) {
+        (HAS(request, ApplyRequest.applySet) || exchange_batch_has_deadline(batch))) {
         return exchange_bad_request(exchange, "a release cannot have an ApplySet or a deadline");
     }
-    return !has_release || exchange_batch_read_release(exchange, tree_text(request, "release"));
+    return !has_release ||
+           exchange_batch_read_release(exchange, GET_TEXT(request, ApplyRequest.release));
 }
 
 /* Reject unknown fields, wrong types and query parameters. Otherwise a misspelled "dryRun" would be
@@ -183,21 +185,25 @@ static bool read_options(struct exchange *exchange, const struct doc *request)
 static bool check_members(struct exchange *exchange, const struct doc *request)
 {
     static const struct {
-        const char *name;
+        field_id field;
         enum doc_type type;
-    } known[] = {{"items", DOC_ARRAY}, {"sources", DOC_ARRAY}, {"namespace", DOC_STRING},
-        {"enforceNamespace", DOC_BOOL}, {"fieldManager", DOC_STRING}, {"force", DOC_BOOL},
-        {"dryRun", DOC_BOOL}, {"deleteData", DOC_BOOL}, {"confirmWithinSeconds", DOC_INT},
-        {"healthyWithinSeconds", DOC_INT}, {"applySet", DOC_STRING}, {"release", DOC_STRING},
-        {"listErrors", DOC_BOOL}, {"reason", DOC_STRING}};
+    } known[] = {{FIELD(ApplyRequest.items), DOC_ARRAY}, {FIELD(ApplyRequest.sources), DOC_ARRAY},
+        {FIELD(ApplyRequest.namespace), DOC_STRING},
+        {FIELD(ApplyRequest.enforceNamespace), DOC_BOOL},
+        {FIELD(ApplyRequest.fieldManager), DOC_STRING}, {FIELD(ApplyRequest.force), DOC_BOOL},
+        {FIELD(ApplyRequest.dryRun), DOC_BOOL}, {FIELD(ApplyRequest.deleteData), DOC_BOOL},
+        {FIELD(ApplyRequest.confirmWithinSeconds), DOC_INT},
+        {FIELD(ApplyRequest.healthyWithinSeconds), DOC_INT},
+        {FIELD(ApplyRequest.applySet), DOC_STRING}, {FIELD(ApplyRequest.release), DOC_STRING},
+        {FIELD(ApplyRequest.listErrors), DOC_BOOL}, {FIELD(ApplyRequest.reason), DOC_STRING}};
 
     for (uint32_t i = 0; i < request->count; i++) {
         const struct doc_member *member = &request->members[i];
         bool is_known = false;
 
         for (size_t j = 0; j < sizeof known / sizeof known[0]; j++) {
-            is_known |=
-                text_is(doc_key(member), known[j].name) && member->value.type == known[j].type;
+            is_known |= text_is(doc_key(member), field_key(known[j].field)) &&
+                        member->value.type == known[j].type;
         }
         if (!is_known) {
             return exchange_bad_request(exchange,
@@ -217,20 +223,22 @@ bool exchange_batch_read_request(struct exchange *exchange)
         !exchange_audit_read_reason(exchange, &request)) {
         return false;
     }
-    exchange->is_dry_run = tree_is_true(&request, "dryRun");
+    exchange->is_dry_run = GET_BOOL(&request, ApplyRequest.dryRun);
     if (!exchange->is_dry_run && view_is_mirror(exchange->shared->window.view)) {
         return exchange_reject(exchange, 405, "MethodNotAllowed",
             "this is a read-only mirror: only a dry run is possible");
     }
-    exchange->past.back.rollback->deletes_data = tree_is_true(&request, "deleteData");
-    batch->namespace = tree_text(&request, "namespace");
+    exchange->past.back.rollback->deletes_data = GET_BOOL(&request, ApplyRequest.deleteData);
+    batch->namespace = GET_TEXT(&request, ApplyRequest.namespace);
     batch->namespace = batch->namespace.size > 0 ? batch->namespace : bytes_of_string("default");
-    batch->enforces_namespace = tree_is_true(&request, "enforceNamespace");
-    return read_seconds(exchange, &request, "confirmWithinSeconds", &batch->confirm_s) &&
-           read_seconds(exchange, &request, "healthyWithinSeconds", &batch->health_s) &&
+    batch->enforces_namespace = GET_BOOL(&request, ApplyRequest.enforceNamespace);
+    return read_seconds(
+               exchange, &request, KEY_OF(ApplyRequest.confirmWithinSeconds), &batch->confirm_s) &&
+           read_seconds(
+               exchange, &request, KEY_OF(ApplyRequest.healthyWithinSeconds), &batch->health_s) &&
            read_options(exchange, &request) && exchange_batch_add_namespace(exchange, &request) &&
            read_documents(exchange, &request) &&
-           (tree_at(&request, "applySet") == NULL ||
-               exchange_batch_join_set(
-                   exchange, tree_text(&request, "applySet"), tree_member(&request, "items")));
+           (!HAS(&request, ApplyRequest.applySet) ||
+               exchange_batch_join_set(exchange, GET_TEXT(&request, ApplyRequest.applySet),
+                   tree_member(&request, KEY_OF(ApplyRequest.items))));
 }

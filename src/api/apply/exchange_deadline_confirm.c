@@ -8,7 +8,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
@@ -185,7 +185,7 @@ void exchange_confirm(struct exchange *exchange)
     if (doc_json_decode(buffer_bytes(&exchange->body), &exchange->arena, &request, &error) ==
             ERR_OK &&
         tree_count(&request) == 1) {
-        exchange->route.name = tree_text(&request, "name");
+        exchange->route.name = GET_TEXT(&request, ConfirmRequest.name);
     }
     if (check_request(exchange, "the body must be a JSON object with the one member \"name\"")) {
         exchange->route.verb = ROUTE_UPDATE;

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
+#include "schema/history/history_field.h"
 #include "security/pki_identity.h"
 #include "state/level.h"
 #include "state/origin.h"
@@ -42,8 +43,8 @@ static struct bytes pack_uri(const struct exchange *exchange, struct buffer *out
 
 bool exchange_audit_read_reason(struct exchange *exchange, const struct doc *request)
 {
-    const struct doc *given = tree_at(request, "reason");
-    const struct bytes reason = tree_text(request, "reason");
+    const struct doc *given = GET(request, WriteOptions.reason);
+    const struct bytes reason = GET_TEXT(request, WriteOptions.reason);
     struct http_head *head = &exchange->head;
 
     if (given != NULL &&

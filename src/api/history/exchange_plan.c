@@ -9,7 +9,7 @@
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -20,27 +20,27 @@
  * its own. A deletion has no labels to check, but a rollback never deletes an IPAddress anyway. */
 static bool is_allocated_address(const struct doc *item)
 {
-    const struct doc *document = tree_at(item, "document");
+    const struct doc *document = GET(item, DiffItem.document);
 
-    return text_is(tree_text(tree_at(item, "object"), "resource"), "ipaddresses") &&
+    return TEXT_IS(item, DiffItem.object.resource, "ipaddresses") &&
            (document == NULL || doc_path_get(document,
                                     "metadata labels ipaddress.kubernetes.io/managed-by") != NULL);
 }
 
 struct doc exchange_plan_objects(struct tree *tree, const struct doc *given, struct doc *out_plan)
 {
-    const struct doc *items = tree_at(given, "items");
+    const struct doc *items = GET(given, DiffResult.items);
     struct doc objects = doc_array(), kept = doc_array();
 
     if (items == NULL || items->type != DOC_ARRAY) {
         return doc_null();
     }
     for (uint32_t i = 0; i < items->count; i++) {
-        const struct doc *item = &items->elements[i], *object = tree_at(item, "object");
+        const struct doc *item = &items->elements[i], *object = GET(item, DiffItem.object);
 
         /* Every plan item has a "document", which is null for a deletion. Without it, the input is
          * an ordinary diff and not a plan. */
-        if (object == NULL || doc_get(item, bytes_of_string("document")) == NULL) {
+        if (object == NULL || doc_get(item, KEY_BYTES(DiffItem.document)) == NULL) {
             return doc_null();
         }
         if (!is_allocated_address(item)) {
@@ -49,7 +49,7 @@ struct doc exchange_plan_objects(struct tree *tree, const struct doc *given, str
         }
     }
     *out_plan = tree_shallow(tree, given);
-    tree_set(tree, out_plan, "items", kept);
+    SET_FIELD(tree, out_plan, DiffResult.items, kept);
     return objects;
 }
 
@@ -148,7 +148,7 @@ static bool choose_uids(struct exchange *exchange, const struct doc *items,
         const struct object *present = view_get(exchange->shared->window.view, &key);
 
         identities[i].fork =
-            GET_TEXT(tree_at(&items->elements[i], "document"), Object.metadata.uid);
+            GET_TEXT(GET(&items->elements[i], DiffItem.document), Object.metadata.uid);
         if (present != NULL) {
             memcpy(identities[i].uid, object_uid(present), UUID_SIZE);
         } else {
@@ -266,7 +266,7 @@ static struct rollback_scope *unlink_contents(
 bool exchange_plan_view(struct exchange *exchange, const struct doc *plan,
     struct rollback_scope **scopes, struct view **out_view)
 {
-    const struct doc *items = tree_at(plan, "items");
+    const struct doc *items = GET(plan, DiffResult.items);
     struct view_stat stat = *view_stat(exchange->view);
     struct identities identities;
     struct object_map map;
@@ -274,7 +274,7 @@ bool exchange_plan_view(struct exchange *exchange, const struct doc *plan,
 
     object_map_ref(view_map(exchange->view), &map);
     for (uint32_t i = 0; is_good && i < tree_count(items); i++) {
-        const struct doc *given = tree_at(&items->elements[i], "document");
+        const struct doc *given = GET(&items->elements[i], DiffItem.document);
         const struct object_key key = rollback_scope_key(&(*scopes)[i]);
         const struct object *base = view_get(exchange->view, &key);
         struct doc document;
@@ -375,7 +375,7 @@ static bool is_other_cluster(const struct exchange *exchange, const struct doc *
 {
     const struct object_key key = object_key_of("", "namespaces", "", "kube-system");
     const struct object *existing = view_get(exchange->view, &key);
-    struct bytes cluster = tree_text(plan, "cluster");
+    struct bytes cluster = GET_TEXT(plan, DiffResult.cluster);
     uint8_t uid[UUID_SIZE];
 
     return cluster.size > 0 && (existing == NULL || !uuid_read(cluster, uid) ||
@@ -401,7 +401,7 @@ static bool check_step(struct exchange *exchange, const struct rollback_step *st
 bool exchange_plan_check(
     struct exchange *exchange, const struct doc *plan, const struct rollback *rollback)
 {
-    const struct doc *items = tree_at(plan, "items");
+    const struct doc *items = GET(plan, DiffResult.items);
 
     if (is_other_cluster(exchange, plan)) {
         return exchange_reject(
@@ -413,11 +413,11 @@ bool exchange_plan_check(
         }
     }
     FOR_EACH (item, items) {
-        const struct doc *object = tree_at(item, "object");
-        const struct object_key key = {.group = tree_text(object, "group"),
-            .resource = tree_text(object, "resource"),
-            .namespace = tree_text(object, "namespace"),
-            .name = tree_text(object, "name")};
+        const struct doc *object = GET(item, DiffItem.object);
+        const struct object_key key = {.group = GET_TEXT(object, HistoryObject.group),
+            .resource = GET_TEXT(object, HistoryObject.resource),
+            .namespace = GET_TEXT(object, HistoryObject.namespace),
+            .name = GET_TEXT(object, HistoryObject.name)};
         struct rollback_scope scope = {
             .kind = registry_kind_of(exchange->view, &key), .name = key.name};
         bool is_conflict;

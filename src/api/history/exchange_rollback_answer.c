@@ -17,7 +17,7 @@
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_parts.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
@@ -38,11 +38,11 @@ enum {
 static void show_key(struct tree *tree, const struct schema_kind *kind,
     const struct object_key *key, struct doc *result)
 {
-    tree_set_some(tree, result, "group", key->group);
-    tree_set(tree, result, "resource", doc_string(key->resource));
-    tree_set(tree, result, "kind", doc_text(kind->singular));
-    tree_set_some(tree, result, "namespace", key->namespace);
-    tree_set(tree, result, "name", doc_string(key->name));
+    SET_TEXT(tree, result, PlanObject.group, key->group);
+    SET_FIELD(tree, result, PlanObject.resource, doc_string(key->resource));
+    SET_FIELD(tree, result, PlanObject.kind, doc_text(kind->singular));
+    SET_TEXT(tree, result, PlanObject.namespace, key->namespace);
+    SET_FIELD(tree, result, PlanObject.name, doc_string(key->name));
 }
 
 /* A recreated object is compared with the one that it replaces. */
@@ -82,9 +82,9 @@ static void show_fields(struct exchange *exchange, struct tree *tree,
         tree->arena->size + rollback->prediction.sequence.arena.size < RESPONSE_MAX / 4) {
         field_hunks_add(tree, &fields);
     }
-    tree_set(tree, result, "words",
+    SET_FIELD(tree, result, PlanChange.words,
         doc_string(diff_summarize(tree, &diff, DIFF_LIST, FIELDS_SHOWN).text));
-    tree_set(tree, result, "fields", fields);
+    SET_FIELD(tree, result, PlanChange.fields, fields);
 }
 
 static struct doc show_readers(
@@ -113,15 +113,15 @@ struct doc exchange_rollback_show_step(
         step->verb <= ROLLBACK_UNDELETE) {
         action = step->verb == ROLLBACK_RESTORE ? "change" : "create";
     }
-    tree_set(tree, &result, "action", doc_text(action));
+    SET_FIELD(tree, &result, PlanChange.action, doc_text(action));
     show_key(tree, step->kind, &step->key, &result);
-    tree_set_some(tree, &result, "why", step->why);
+    SET_TEXT(tree, &result, PlanChange.why, step->why);
     if (readers.count > 0) {
-        tree_set(tree, &result, "keptBy", readers);
+        SET_FIELD(tree, &result, PlanChange.keptBy, readers);
     }
     show_fields(exchange, tree, step, &result);
     if (rollback->batch == NULL && view_is_mirror(exchange->shared->window.view)) {
-        tree_set(tree, &result, "source", rollback_manifests_request(tree, step));
+        SET_FIELD(tree, &result, PlanChange.source, rollback_manifests_request(tree, step));
     }
     return result;
 }
@@ -133,12 +133,13 @@ static struct doc show_consequence(
 {
     struct doc result = doc_object();
 
-    tree_set(tree, &result, "effect", doc_text(rollback_effect_name(consequence->effect)));
+    SET_FIELD(
+        tree, &result, Consequence.effect, doc_text(rollback_effect_name(consequence->effect)));
     show_key(tree, consequence->kind, &consequence->key, &result);
-    tree_set_some(tree, &result, "volume", consequence->volume);
-    tree_set_some(tree, &result, "why", consequence->why);
+    SET_TEXT(tree, &result, Consequence.volume, consequence->volume);
+    SET_TEXT(tree, &result, Consequence.why, consequence->why);
     if (consequence->pods > 0) {
-        tree_set(tree, &result, "pods", doc_uint(consequence->pods));
+        SET_FIELD(tree, &result, Consequence.pods, doc_uint(consequence->pods));
     }
     return result;
 }
@@ -174,8 +175,9 @@ static void show_consequences(struct exchange *exchange, struct tree *tree, stru
     }
     /* Report all hidden losses as one item, so as not to reveal their number. */
     if (losses < plan->data_losses) {
-        tree_set(tree, &hidden, "effect", doc_text(rollback_effect_name(ROLLBACK_DELETES_DATA)));
-        tree_set(tree, &hidden, "why", doc_text(HIDDEN_LOSS));
+        SET_FIELD(tree, &hidden, Consequence.effect,
+            doc_text(rollback_effect_name(ROLLBACK_DELETES_DATA)));
+        SET_FIELD(tree, &hidden, Consequence.why, doc_text(HIDDEN_LOSS));
         tree_append(tree, &list, hidden);
         losses++;
     }
@@ -186,15 +188,15 @@ static void show_consequences(struct exchange *exchange, struct tree *tree, stru
             restarts += changes_template(&plan->steps[i]);
         }
     }
-    tree_set(tree, response, "restarts", doc_uint(restarts));
-    tree_set(tree, response, "dataLoss", doc_uint(losses));
+    SET_FIELD(tree, response, Plan.restarts, doc_uint(restarts));
+    SET_FIELD(tree, response, Plan.dataLoss, doc_uint(losses));
     if (plan->is_incomplete) {
-        tree_set(tree, response, "incomplete", doc_bool(true));
+        SET_FIELD(tree, response, Plan.incomplete, doc_bool(true));
     }
     if (omitted > 0) {
-        tree_set(tree, response, "omitted", doc_uint(omitted));
+        SET_FIELD(tree, response, Plan.omitted, doc_uint(omitted));
     }
-    tree_set(tree, response, "consequences", list);
+    SET_FIELD(tree, response, Plan.consequences, list);
 }
 
 static void show_breakage(
@@ -202,7 +204,7 @@ static void show_breakage(
 {
     const struct breakage *breakage = rollback->breakage;
 
-    tree_set(tree, response, "breakage", doc_array());
+    SET_FIELD(tree, response, Plan.breakage, doc_array());
     for (const struct breakage_finding *finding = breakage_findings(breakage); finding != NULL;
          finding = finding->next) {
         struct doc item = doc_object();
@@ -214,10 +216,10 @@ static void show_breakage(
         }
     }
     if (rollback->batch != NULL) {
-        tree_set(tree, response, "images", breakage_images(breakage));
+        SET_FIELD(tree, response, ApplyResult.images, breakage_images(breakage));
     }
     if (breakage != NULL && !breakage_is_complete(breakage)) {
-        tree_set(tree, response, "incomplete", doc_bool(true));
+        SET_FIELD(tree, response, Plan.incomplete, doc_bool(true));
     }
 }
 
@@ -254,8 +256,8 @@ static void show_manifests(struct tree *tree, const struct rollback *plan, struc
     if (tree->err == ERR_OK) {
         tree->err = rollback_manifests_write(plan, tree->arena, &text);
     }
-    tree_set(tree, response, "mirror", doc_bool(true));
-    tree_set(tree, response, "manifests", tree_copy_text(tree, buffer_bytes(&text)));
+    SET_FIELD(tree, response, RollbackResult.mirror, doc_bool(true));
+    SET_FIELD(tree, response, RollbackResult.manifests, tree_copy_text(tree, buffer_bytes(&text)));
 }
 
 /* Add namespace uids, with which a client verifies that it is connected to the mirror's source. */
@@ -279,10 +281,10 @@ static void show_source(
                 tree, &uids, key.name, tree_copy_text(tree, bytes_of(uid, UUID_TEXT_SIZE)));
         }
     }
-    tree_set(tree, response, "namespaceUids", uids);
+    SET_FIELD(tree, response, RollbackResult.namespaceUids, uids);
     if (mirror_read(view, tree->arena, &status) == ERR_OK &&
-        tree_is_true(&status, "withoutSecrets")) {
-        tree_set(tree, response, "withoutSecrets", doc_bool(true));
+        GET_BOOL(&status, MirrorStatus.withoutSecrets)) {
+        SET_FIELD(tree, response, RollbackResult.withoutSecrets, doc_bool(true));
     }
 }
 
@@ -296,14 +298,14 @@ static struct doc next_request(const struct exchange *exchange, struct tree *tre
     struct doc request = tree_shallow(tree, &rollback->request);
 
     tree->err = progress.size == 0 ? ERR_NO_MEMORY : tree->err;
-    tree_set(tree, &request, "to", doc_uint(back->revision));
+    SET_FIELD(tree, &request, RollbackRequest.to, doc_uint(back->revision));
     if (rollback->has_until) {
-        tree_set(tree, &request, "until", doc_uint(rollback->scan.history.until));
+        SET_FIELD(tree, &request, RollbackRequest.until, doc_uint(rollback->scan.history.until));
     }
-    doc_path_set(tree, &request, "plan", NULL);
-    tree_set_some(tree, &request, "plan", rollback->prediction.first_id);
-    tree_set(tree, &request, "ifTooLarge", doc_text("continue"));
-    tree_set(tree, &request, "progress", doc_string(progress));
+    doc_path_set(tree, &request, KEY_OF(RollbackRequest.plan), NULL);
+    SET_TEXT(tree, &request, RollbackRequest.plan, rollback->prediction.first_id);
+    SET_FIELD(tree, &request, RollbackRequest.ifTooLarge, doc_text("continue"));
+    SET_FIELD(tree, &request, RollbackRequest.progress, doc_string(progress));
     return request;
 }
 
@@ -313,15 +315,15 @@ static void show_prediction(
     const struct exchange_rollback_prediction *prediction =
         &exchange->past.back.rollback->prediction;
 
-    tree_set(tree, response, "entries", doc_uint(prediction->sequence.entries));
+    SET_FIELD(tree, response, RollbackResult.entries, doc_uint(prediction->sequence.entries));
     if (prediction->wait != NULL) {
-        tree_set(tree, response, "waitsFor", doc_text(prediction->wait));
+        SET_FIELD(tree, response, RollbackResult.waitsFor, doc_text(prediction->wait));
     }
     if (prediction->unknown.count > 0) {
-        tree_set(tree, response, "notPredicted", prediction->unknown);
+        SET_FIELD(tree, response, RollbackResult.notPredicted, prediction->unknown);
     }
     if (!exchange->is_dry_run) {
-        tree_set(tree, response, "next", next_request(exchange, tree));
+        SET_FIELD(tree, response, RollbackResult.next, next_request(exchange, tree));
     }
 }
 
@@ -332,22 +334,24 @@ static void show_parts(const struct exchange *exchange, struct tree *tree, struc
     if (rollback->stage == STAGE_PREDICTED) {
         show_prediction(exchange, tree, response);
     } else if (rollback->stage == STAGE_COMMITTING && exchange_rollback_has_more(rollback)) {
-        tree_set(tree, response, "remaining",
+        SET_FIELD(tree, response, RollbackResult.remaining,
             doc_uint(rollback_progress_remaining(&rollback->progress)));
-        tree_set(tree, response, "next", next_request(exchange, tree));
+        SET_FIELD(tree, response, RollbackResult.next, next_request(exchange, tree));
     } else if (rollback->part.has_step != NULL) {
-        tree_set(tree, response, "remaining",
+        SET_FIELD(tree, response, RollbackResult.remaining,
             doc_uint(rollback->part.steps_count - rollback->plan.count));
     } else if (rollback->parts_count > 0) {
-        tree_set(tree, response, "entries", doc_uint(rollback->parts_count));
+        SET_FIELD(tree, response, RollbackResult.entries, doc_uint(rollback->parts_count));
         if (rollback_parts_wait(&rollback->plan) != NULL) {
-            tree_set(tree, response, "waitsFor", doc_text(rollback_parts_wait(&rollback->plan)));
+            SET_FIELD(tree, response, RollbackResult.waitsFor,
+                doc_text(rollback_parts_wait(&rollback->plan)));
         }
     } else {
         return;
     }
     if (rollback->has_until) {
-        tree_set(tree, response, "until", doc_uint(view_stat(exchange->past.back.after)->revision));
+        SET_FIELD(tree, response, RollbackResult.until,
+            doc_uint(view_stat(exchange->past.back.after)->revision));
     }
 }
 
@@ -375,24 +379,25 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
     if (rollback->batch != NULL) {
         result = tree_shallow(&tree, &rollback->more);
     } else {
-        tree_set(&tree, &result, "to", doc_uint(exchange->past.back.revision));
-        tree_set(&tree, &result, "time", tree_copy_text(&tree, bytes_of_string(time)));
-        tree_set(&tree, &result, "plan", doc_string(rollback->found_id));
-        tree_set(&tree, &result, "refused", doc_int(plan->refused));
-        tree_set_some(&tree, &result, "release", rollback->scan.history.release.id);
+        SET_FIELD(&tree, &result, RollbackResult.to, doc_uint(exchange->past.back.revision));
+        SET_FIELD(
+            &tree, &result, RollbackResult.time, tree_copy_text(&tree, bytes_of_string(time)));
+        SET_FIELD(&tree, &result, RollbackResult.plan, doc_string(rollback->found_id));
+        SET_FIELD(&tree, &result, RollbackResult.refused, doc_int(plan->refused));
+        SET_TEXT(&tree, &result, RollbackResult.release, rollback->scan.history.release.id);
     }
-    tree_set_some(&tree, &result, "reason", exchange_audit_reason(exchange));
+    SET_TEXT(&tree, &result, RollbackResult.reason, exchange_audit_reason(exchange));
     show_parts(exchange, &tree, &result);
     if (revision > 0) {
-        tree_set(&tree, &result, "revision", doc_uint(revision));
+        SET_FIELD(&tree, &result, RollbackResult.revision, doc_uint(revision));
     }
-    tree_set(&tree, &result, "changes", changes);
+    SET_FIELD(&tree, &result, RollbackResult.changes, changes);
     show_consequences(exchange, &tree, &result);
     if (exchange->is_dry_run) {
         show_breakage(rollback, &tree, &result);
         show_unchecked(exchange, plan, &tree, &result);
         if (rollback->deletes_data) {
-            tree_set(&tree, &result, "deleteData", doc_bool(true));
+            SET_FIELD(&tree, &result, RollbackResult.deleteData, doc_bool(true));
         }
         breakage_verdict_set(&tree, &result);
     }
@@ -416,10 +421,10 @@ bool exchange_rollback_respond_waiting(
     if (rollback->stage != STAGE_COMMITTING || rollback->plan_id.size > 0) {
         return false;
     }
-    tree_set(&tree, &result, "waiting",
+    SET_FIELD(&tree, &result, RollbackResult.waiting,
         tree_format(
             &tree, "%s/%.*s: %.*s", step->kind->singular, TEXT_OF(step->key.name), TEXT_OF(why)));
-    tree_set(&tree, &result, "next", rollback->request);
+    SET_FIELD(&tree, &result, RollbackResult.next, rollback->request);
     if (exchange_check(exchange, tree.err)) {
         exchange_answer(exchange, 200, &result);
     }

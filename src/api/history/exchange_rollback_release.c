@@ -3,6 +3,7 @@
 #include "api/history/exchange_rollback_impl.h"
 
 #include "api/errors/exchange_errors.h"
+#include "schema/history/history_field.h"
 
 static struct rollback_release *release_of(struct exchange *exchange)
 {
@@ -11,18 +12,20 @@ static struct rollback_release *release_of(struct exchange *exchange)
 
 bool exchange_rollback_read_release(struct exchange *exchange, const struct doc *request)
 {
-    static const char *const others[] = {"to", "until", "session", "onlyGone"};
+    static const field_id others[] = {FIELD(RollbackRequest.to), FIELD(RollbackRequest.until),
+        FIELD(RollbackRequest.session), FIELD(RollbackRequest.onlyGone)};
     struct rollback_release *release = release_of(exchange);
 
     /* The `next` of a response repeats the revisions. */
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        if (tree_at(request, others[i]) != NULL &&
-            (i > 1 || tree_at(request, "progress") == NULL)) {
-            return exchange_bad_request(exchange, "%s: cannot be combined with release", others[i]);
+        if (field_get(request, others[i]) != NULL &&
+            (i > 1 || !HAS(request, RollbackRequest.progress))) {
+            return exchange_bad_request(
+                exchange, "%s: cannot be combined with release", field_key(others[i]));
         }
     }
-    release->name = tree_text(request, "release");
-    release->namespace = tree_text(request, "namespace");
+    release->name = GET_TEXT(request, RollbackRequest.release);
+    release->namespace = GET_TEXT(request, RollbackRequest.namespace);
     release->types = view_ref(exchange->shared->window.view);
     return rollback_release_is_valid(release) ||
            exchange_bad_request(
@@ -35,7 +38,7 @@ static void on_release_read(struct exchange *exchange)
     const struct rollback_release *release = release_of(exchange);
     struct tree tree = {.arena = &exchange->arena};
 
-    if ((tree_at(&rollback->request, "objects") == NULL && release->objects.count > 0 &&
+    if ((!HAS(&rollback->request, RollbackRequest.objects) && release->objects.count > 0 &&
             !exchange_rollback_read_objects(exchange, &release->objects)) ||
         !exchange_rollback_authorize_release(exchange)) {
         return;
@@ -49,7 +52,7 @@ static void on_release_read(struct exchange *exchange)
     rollback->to = (struct when){.revision = release->to};
     rollback->until = (struct when){.revision = release->until};
     rollback->has_until = true;
-    tree_set(&tree, &rollback->request, "release", doc_string(release->id));
+    SET_FIELD(&tree, &rollback->request, RollbackRequest.release, doc_string(release->id));
     if (exchange_check(exchange, tree.err)) {
         exchange_rollback_start(exchange);
     }

@@ -7,6 +7,7 @@
 #include "api/history/exchange_plan.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
@@ -50,11 +51,12 @@ static bool read_object(
     struct exchange *exchange, const struct doc *given, struct rollback_scope *scope)
 {
     const struct view *view = exchange->shared->window.view;
-    struct bytes resource = tree_text(given, "resource"), type = tree_text(given, "type");
-    struct object_key key = {.group = tree_text(given, "group"),
+    struct bytes resource = GET_TEXT(given, RollbackScope.resource),
+                 type = GET_TEXT(given, RollbackScope.type);
+    struct object_key key = {.group = GET_TEXT(given, RollbackScope.group),
         .resource = resource,
-        .namespace = tree_text(given, "namespace"),
-        .name = tree_text(given, "name")};
+        .namespace = GET_TEXT(given, RollbackScope.namespace),
+        .name = GET_TEXT(given, RollbackScope.name)};
 
     if (type.size > 0 && !resolve_type(exchange, type, &key)) {
         return false;
@@ -70,7 +72,7 @@ static bool read_object(
     }
     scope->namespace = key.namespace;
     scope->name = key.name;
-    scope->omits_contents = tree_is_true(given, "withoutContents");
+    scope->omits_contents = GET_BOOL(given, RollbackScope.withoutContents);
     return true;
 }
 
@@ -107,7 +109,7 @@ static bool wants_last_version(struct exchange *exchange, const struct doc *requ
     const struct rollback_scope *scope = rollback->scopes;
     struct object_key key = {.namespace = scope->namespace, .name = scope->name};
 
-    if (tree_at(request, "to") != NULL || !rollback->options.only_gone || scope->kind == NULL ||
+    if (HAS(request, RollbackRequest.to) || !rollback->options.only_gone || scope->kind == NULL ||
         scope->also != NULL) {
         return false;
     }
@@ -119,18 +121,23 @@ static bool wants_last_version(struct exchange *exchange, const struct doc *requ
 /* A fork's plan has its own base revision and objects. */
 static bool read_changes(struct exchange *exchange, const struct doc *request)
 {
-    static const char *const others[] = {"to", "until", "objects", "keepNew", "onlyGone", "replace",
-        "ifTooLarge", "session", "sequence", "progress", "release"};
+    static const field_id others[] = {FIELD(RollbackRequest.to), FIELD(RollbackRequest.until),
+        FIELD(RollbackRequest.objects), FIELD(RollbackRequest.keepNew),
+        FIELD(RollbackRequest.onlyGone), FIELD(RollbackRequest.replace),
+        FIELD(RollbackRequest.ifTooLarge), FIELD(RollbackRequest.session),
+        FIELD(RollbackRequest.sequence), FIELD(RollbackRequest.progress),
+        FIELD(RollbackRequest.release)};
     struct exchange_rollback *rollback = exchange->past.back.rollback;
-    const struct doc *changes = tree_at(request, "changes");
+    const struct doc *changes = GET(request, RollbackRequest.changes);
     struct tree tree = {.arena = &exchange->arena};
     struct doc objects;
 
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        const struct doc *given = tree_at(request, others[i]);
+        const struct doc *given = field_get(request, others[i]);
 
-        if (given != NULL && (given->type != DOC_BOOL || tree_is_true(request, others[i]))) {
-            return exchange_bad_request(exchange, "%s: cannot be combined with changes", others[i]);
+        if (given != NULL && (given->type != DOC_BOOL || given->boolean)) {
+            return exchange_bad_request(
+                exchange, "%s: cannot be combined with changes", field_key(others[i]));
         }
     }
     objects = exchange_plan_objects(&tree, changes, &rollback->changes);
@@ -139,7 +146,7 @@ static bool read_changes(struct exchange *exchange, const struct doc *request)
             exchange, "changes: a plan is expected, as written by reckon diff -o plan");
     }
     return exchange_rollback_read_objects(exchange, &objects) &&
-           read_when(exchange, changes, "from", &rollback->to);
+           read_when(exchange, changes, KEY_OF(DiffResult.from), &rollback->to);
 }
 
 static bool read_overflow(struct exchange *exchange, const struct doc *request)
@@ -148,12 +155,12 @@ static bool read_overflow(struct exchange *exchange, const struct doc *request)
         [OVERFLOW_REFUSE] = "refuse", [OVERFLOW_PREVIEW] = "preview", [OVERFLOW_SPLIT] = "split"};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (text_is(tree_text(request, "ifTooLarge"), names[i])) {
+        if (TEXT_IS(request, RollbackRequest.ifTooLarge, names[i])) {
             exchange->past.back.rollback->overflow = (enum rollback_overflow)i;
             return true;
         }
     }
-    return tree_at(request, "ifTooLarge") == NULL ||
+    return !HAS(request, RollbackRequest.ifTooLarge) ||
            exchange_bad_request(exchange, "ifTooLarge: expected refuse, preview or split");
 }
 
@@ -164,9 +171,9 @@ static bool read_sequence(struct exchange *exchange, const struct doc *request)
     struct exchange_rollback *rollback = exchange->past.back.rollback;
 
     rollback->request = *request;
-    if (tree_at(request, "progress") == NULL) {
-        rollback->options.recreates =
-            tree_is_true(request, "sequence") && !view_is_mirror(exchange->shared->window.view);
+    if (!HAS(request, RollbackRequest.progress)) {
+        rollback->options.recreates = GET_BOOL(request, RollbackRequest.sequence) &&
+                                      !view_is_mirror(exchange->shared->window.view);
         rollback->overflow = rollback->options.recreates ? OVERFLOW_PREVIEW : OVERFLOW_REFUSE;
         return read_overflow(exchange, request) &&
                (!rollback->options.recreates || rollback->overflow == OVERFLOW_PREVIEW ||
@@ -175,10 +182,10 @@ static bool read_sequence(struct exchange *exchange, const struct doc *request)
     rollback->stage = STAGE_COMMITTING;
     rollback->overflow = OVERFLOW_SPLIT;
     rollback->options.recreates = true;
-    return (text_is(tree_text(request, "ifTooLarge"), "continue") && !exchange->is_dry_run &&
+    return (TEXT_IS(request, RollbackRequest.ifTooLarge, "continue") && !exchange->is_dry_run &&
                !view_is_mirror(exchange->shared->window.view) &&
-               rollback_progress_decode(tree_text(request, "progress"), &rollback->progress) ==
-                   ERR_OK) ||
+               rollback_progress_decode(
+                   GET_TEXT(request, RollbackRequest.progress), &rollback->progress) == ERR_OK) ||
            exchange_bad_request(exchange, "progress: the \"next\" of a response is expected");
 }
 
@@ -189,9 +196,9 @@ static bool read_command(struct exchange *exchange, const struct doc *request)
     static const char *const commands[] = {"reckon rollback", "reckon revert", "reckon undelete",
         "reckon incidents", "kubectl rollback", "kubectl revert", "kubectl undelete",
         "kubectl incidents", NULL};
-    const struct bytes typed = tree_text(request, "command");
+    const struct bytes typed = GET_TEXT(request, RollbackRequest.command);
 
-    if (tree_at(request, "command") != NULL) {
+    if (HAS(request, RollbackRequest.command)) {
         if (!schema_list_has(commands, typed)) {
             return exchange_bad_request(
                 exchange, "command: expected one such as \"%s\"", commands[0]);
@@ -201,7 +208,7 @@ static bool read_command(struct exchange *exchange, const struct doc *request)
     }
     if (text_is(exchange->actor.command, "kubectl create")) {
         exchange->actor.command = bytes_of_string(
-            tree_is_true(request, "onlyGone") ? "kubectl undelete" : "kubectl rollback");
+            GET_BOOL(request, RollbackRequest.onlyGone) ? "kubectl undelete" : "kubectl rollback");
     }
     return true;
 }
@@ -220,29 +227,31 @@ bool exchange_rollback_read_request(struct exchange *exchange)
     if (!exchange_audit_read_reason(exchange, &request) || !read_command(exchange, &request)) {
         return false;
     }
-    exchange->is_dry_run = tree_is_true(&request, "dryRun");
-    rollback->plan_id = tree_text(&request, "plan");
-    rollback->deletes_data = tree_is_true(&request, "deleteData");
-    rollback->options = (struct rollback_options){.keeps_new = tree_is_true(&request, "keepNew"),
-        .replaces = tree_is_true(&request, "replace"),
-        .restarts = tree_is_true(&request, "restart"),
-        .only_gone = tree_is_true(&request, "onlyGone")};
-    if (tree_at(&request, "changes") != NULL) {
+    exchange->is_dry_run = GET_BOOL(&request, RollbackRequest.dryRun);
+    rollback->plan_id = GET_TEXT(&request, RollbackRequest.plan);
+    rollback->deletes_data = GET_BOOL(&request, RollbackRequest.deleteData);
+    rollback->options =
+        (struct rollback_options){.keeps_new = GET_BOOL(&request, RollbackRequest.keepNew),
+            .replaces = GET_BOOL(&request, RollbackRequest.replace),
+            .restarts = GET_BOOL(&request, RollbackRequest.restart),
+            .only_gone = GET_BOOL(&request, RollbackRequest.onlyGone)};
+    if (HAS(&request, RollbackRequest.changes)) {
         return read_changes(exchange, &request);
     }
-    if (tree_at(&request, "release") != NULL) {
+    if (HAS(&request, RollbackRequest.release)) {
         return exchange_rollback_read_release(exchange, &request) &&
                read_sequence(exchange, &request) &&
-               exchange_rollback_read_objects(exchange, tree_at(&request, "objects"));
+               exchange_rollback_read_objects(exchange, GET(&request, RollbackRequest.objects));
     }
-    rollback->has_until = tree_at(&request, "until") != NULL;
-    rollback->scan.history.session = tree_text(&request, "session");
+    rollback->has_until = HAS(&request, RollbackRequest.until);
+    rollback->scan.history.session = GET_TEXT(&request, RollbackRequest.session);
     if (rollback->scan.history.session.size > 0 && !rollback->has_until) {
         return exchange_bad_request(exchange, "session: requires until");
     }
     return read_sequence(exchange, &request) &&
-           exchange_rollback_read_objects(exchange, tree_at(&request, "objects")) &&
+           exchange_rollback_read_objects(exchange, GET(&request, RollbackRequest.objects)) &&
            (wants_last_version(exchange, &request) ||
-               read_when(exchange, &request, "to", &rollback->to)) &&
-           (!rollback->has_until || read_when(exchange, &request, "until", &rollback->until));
+               read_when(exchange, &request, KEY_OF(RollbackRequest.to), &rollback->to)) &&
+           (!rollback->has_until ||
+               read_when(exchange, &request, KEY_OF(RollbackRequest.until), &rollback->until));
 }

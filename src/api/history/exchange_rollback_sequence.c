@@ -8,6 +8,7 @@
 #include "api/errors/exchange_errors.h"
 #include "base/text.h"
 #include "history/rollback/plan/rollback_parts.h"
+#include "schema/history/history_field.h"
 #include "state/object_peek.h"
 
 static bool check(struct exchange *exchange, enum err err)
@@ -140,7 +141,7 @@ static enum err add_change(struct exchange *exchange, struct rollback_step step)
     }
     hide_simulated_readers(sequence->views[0], &tree, &step);
     change = exchange_rollback_show_step(exchange, &tree, &step);
-    tree_set(&tree, &change, "entry", doc_uint(sequence->entries + 1));
+    SET_FIELD(&tree, &change, PlanChange.entry, doc_uint(sequence->entries + 1));
     if (tree.err == ERR_OK) {
         tree.err = doc_copy(&change, &sequence->arena, &copy);
     }

@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/config/config_shape.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "writer/import/import_writing.h"
 
 /* The decoded request is kept in exchange->options, and the response is built in exchange->doc. */
@@ -62,15 +62,15 @@ static bool renew_token(struct exchange *exchange, struct writing *writing)
 static bool add_objects(struct exchange *exchange, struct writing *writing)
 {
     AUTO(import_writing_deinit) struct import_writing import = {0};
-    const struct doc *objects = tree_at(&exchange->options, "items");
-    const struct doc *assumed = tree_at(&exchange->options, "assumed"), none = doc_array();
+    const struct doc *objects = GET(&exchange->options, ImportRequest.items);
+    const struct doc *assumed = GET(&exchange->options, ImportRequest.assumed), none = doc_array();
     struct doc results = doc_array(), result;
     enum err err = import_writing_init(&import, writing, objects,
         !exchange->is_dry_run ? NULL
         : assumed != NULL     ? assumed
                               : &none);
 
-    import.namespaces = tree_at(&exchange->options, "namespaces");
+    import.namespaces = GET(&exchange->options, ImportRequest.namespaces);
     for (uint32_t i = 0; err == ERR_OK && i < objects->count; i++) {
         exchange->doc = objects->elements[i];
         if (!renew_token(exchange, writing)) {
@@ -80,7 +80,7 @@ static bool add_objects(struct exchange *exchange, struct writing *writing)
         tree_append(&writing->tree, &results, result);
     }
     exchange->doc = doc_object();
-    tree_set(&writing->tree, &exchange->doc, "items", results);
+    SET_FIELD(&writing->tree, &exchange->doc, ImportResult.items, results);
     if (err != ERR_OK || writing->tree.err != ERR_OK) {
         exchange_fail_err(exchange, err != ERR_OK ? err : writing->tree.err);
         return false;
@@ -101,7 +101,7 @@ static void on_state_read(struct exchange *exchange)
         return;
     }
     if (exchange->is_dry_run) {
-        if (import_writing_extend(exchange->view, tree_at(&exchange->options, "context"),
+        if (import_writing_extend(exchange->view, GET(&exchange->options, ImportRequest.context),
                 &exchange->arena, &extended) != ERR_OK) {
             exchange_refuse(exchange, 400, "BadRequest", "context: expected CRDs and ServiceCIDRs");
             return;
@@ -120,8 +120,10 @@ static void on_state_read(struct exchange *exchange)
 
 void exchange_import(struct exchange *exchange)
 {
-    static const struct config_key keys[] = {{"items", DOC_ARRAY}, {"dryRun", DOC_BOOL},
-        {"context", DOC_ARRAY}, {"assumed", DOC_ARRAY}, {"namespaces", DOC_ARRAY}, {0}};
+    const struct config_key keys[] = {{KEY_OF(ImportRequest.items), DOC_ARRAY},
+        {KEY_OF(ImportRequest.dryRun), DOC_BOOL}, {KEY_OF(ImportRequest.context), DOC_ARRAY},
+        {KEY_OF(ImportRequest.assumed), DOC_ARRAY}, {KEY_OF(ImportRequest.namespaces), DOC_ARRAY},
+        {0}};
     const struct bytes any = bytes_of_string("*");
     const struct rbac_action everything = {.verb = any, .group = any, .resource = any};
     struct error error = {.text = "items is required"};
@@ -138,12 +140,12 @@ void exchange_import(struct exchange *exchange)
             &error) != ERR_OK ||
         config_shape_check(&exchange->options, keys, EXCHANGE_IMPORT_OBJECTS_MAX, &error) !=
             ERR_OK ||
-        tree_at(&exchange->options, "items") == NULL) {
+        !HAS(&exchange->options, ImportRequest.items)) {
         exchange_refuse(exchange, 400, "BadRequest", error.text);
         return;
     }
-    exchange->is_dry_run =
-        url_has_parameter(&exchange->url, "dryRun") || tree_is_true(&exchange->options, "dryRun");
+    exchange->is_dry_run = url_has_parameter(&exchange->url, "dryRun") ||
+                           GET_BOOL(&exchange->options, ImportRequest.dryRun);
     if (text_is(exchange->actor.command, "kubectl create")) {
         exchange->actor.command = bytes_of_string("reckon import");
     }

@@ -9,6 +9,7 @@
 #include "base/json_slice.h"
 #include "base/text.h"
 #include "history/breakage/breakage_access.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -38,7 +39,7 @@ static bool is_write(const struct exchange *exchange)
 static struct bytes refused_since(
     const struct object *mirror, struct bytes group, struct bytes plural, struct arena *arena)
 {
-    const struct bytes packed = object_peek_value(mirror, "status", "refused");
+    const struct bytes packed = object_peek_value(mirror, "status", KEY_OF(MirrorStatus.refused));
     const struct doc *since;
     struct doc refused;
 
@@ -74,9 +75,9 @@ bool exchange_mirror_allow(struct exchange *exchange)
     if (is_write(exchange)) {
         return exchange_reject(exchange, 405, "MethodNotAllowed",
             "this is a read-only mirror of %.*s",
-            TEXT_OF(object_peek_text(mirror, "status", "server")));
+            TEXT_OF(object_peek_text(mirror, "status", KEY_OF(MirrorStatus.server))));
     }
-    since = object_peek_text(mirror, "status", "staleSince");
+    since = object_peek_text(mirror, "status", KEY_OF(MirrorStatus.staleSince));
     if (since.size > 0 && !exchange->past.is_asked &&
         (exchange->route.place == ROUTE_OBJECTS || exchange->route.place == ROUTE_RECORD)) {
         exchange_warn(exchange,
@@ -104,16 +105,17 @@ void exchange_mirror_warn_of_gap(struct exchange *exchange)
         exchange_warn(exchange, text_format(&exchange->arena,
                                     "this point is in a gap of the mirror that began at %.*s: the "
                                     "source may have differed",
-                                    TEXT_OF(tree_text(gap, "from"))));
-    } else if (when->revision == 0 && time_ms > mirror_time_ms(&status, "currentUntil")) {
+                                    TEXT_OF(GET_TEXT(gap, MirrorGap.from))));
+    } else if (when->revision == 0 &&
+               time_ms > mirror_time_ms(&status, KEY_OF(MirrorStatus.currentUntil))) {
         exchange_warn(exchange, bytes_of_string("the source has not confirmed this time to the "
                                                 "mirror yet: the source may have differed"));
     } else if (when->revision == 0) {
-        exchange_warn(
-            exchange, text_format(&exchange->arena,
-                          "a mirror records changes late: this may be the source's state of up to "
-                          "%lld s earlier",
-                          (long long)tree_int(&status, "longestDelaySeconds") + UNNOTICED_S));
+        exchange_warn(exchange,
+            text_format(&exchange->arena,
+                "a mirror records changes late: this may be the source's state of up to "
+                "%lld s earlier",
+                (long long)GET_INT(&status, MirrorStatus.longestDelaySeconds) + UNNOTICED_S));
     }
 }
 
@@ -128,13 +130,14 @@ static const struct doc_member *find_needed_refusal(const struct view *view, str
         tree->err = err;
         return NULL;
     }
-    refused = tree_at(&status, "refused");
+    refused = GET(&status, MirrorStatus.refused);
     for (uint32_t i = 0; i < tree_count(refused) && refused->type == DOC_OBJECT; i++) {
         const struct doc_member *member = &refused->members[i];
 
         /* The checks allow for a mirror that is meant to have no Secrets. */
         if (member->value.type == DOC_STRING && breakage_access_needs(doc_key(member)) &&
-            !(text_is(doc_key(member), "secrets") && tree_is_true(&status, "withoutSecrets"))) {
+            !(text_is(doc_key(member), "secrets") &&
+                GET_BOOL(&status, MirrorStatus.withoutSecrets))) {
             return member;
         }
     }
@@ -145,17 +148,18 @@ void exchange_mirror_mark_stale(const struct exchange *exchange, const struct ob
     struct tree *tree, struct doc *response)
 {
     const struct object *mirror = mirror_find(exchange->shared->window.view);
-    const struct doc *earlier = tree_at(response, "notChecked");
+    const struct doc *earlier = GET(response, Plan.notChecked);
     const struct doc_member *refusal = NULL;
     struct doc omissions, omission = doc_object();
     struct bytes since, what = bytes_of_string("data");
 
-    if (mirror == NULL || tree_at(response, "staleSince") != NULL) {
+    if (mirror == NULL || HAS(response, Plan.staleSince)) {
         return;
     }
-    since = key == NULL ? object_peek_text(mirror, "status", "staleSince")
+    since = key == NULL ? object_peek_text(mirror, "status", KEY_OF(MirrorStatus.staleSince))
                         : refused_since(mirror, key->group, key->resource, tree->arena);
-    if (since.size == 0 && key == NULL && object_peek_has(mirror, "status", "refused")) {
+    if (since.size == 0 && key == NULL &&
+        object_peek_has(mirror, "status", KEY_OF(MirrorStatus.refused))) {
         refusal = find_needed_refusal(exchange->shared->window.view, tree);
     }
     if (refusal != NULL) {
@@ -166,13 +170,13 @@ void exchange_mirror_mark_stale(const struct exchange *exchange, const struct ob
         return;
     }
     omissions = earlier != NULL ? tree_shallow(tree, earlier) : doc_array();
-    tree_set(tree, &omission, "reason", doc_text("mirror"));
-    tree_set(tree, &omission, "message",
+    SET_FIELD(tree, &omission, Omission.reason, doc_text("mirror"));
+    SET_FIELD(tree, &omission, Omission.message,
         tree_format(tree, "could not tell what breaks: the mirror's %.*s is from %.*s",
             TEXT_OF(what), TEXT_OF(since)));
     tree_append(tree, &omissions, omission);
-    tree_set(tree, response, "notChecked", omissions);
-    tree_set(tree, response, "staleSince", tree_copy_text(tree, since));
+    SET_FIELD(tree, response, Plan.notChecked, omissions);
+    SET_FIELD(tree, response, Plan.staleSince, tree_copy_text(tree, since));
 }
 
 /* -- The status -------------------------------------------------------------------------------- */
@@ -203,8 +207,8 @@ static void add_unserved(struct tree *tree, const struct view *view, struct doc 
         group = key.name;
         if (text_next(&group, '.', &plural) && list_resource(&objects, view, group, plural) &&
             view_list_next(&objects) != NULL && registry_entry_compile(definition) == NULL) {
-            tree_set(tree, &problem, "resource", doc_string(key.name));
-            tree_set(tree, &problem, "message",
+            SET_FIELD(tree, &problem, MirrorProblem.resource, doc_string(key.name));
+            SET_FIELD(tree, &problem, MirrorProblem.message,
                 doc_text("recorded but not served: reckon cannot compile its CRD"));
             tree_append(tree, problems, problem);
         }
@@ -219,12 +223,12 @@ void exchange_mirror_write_metrics(struct exchange *exchange, struct metric_text
         return;
     }
     metric_text_single(text, "reckon_mirror_in_sync", "gauge", "0 while the mirror has an open gap",
-        tree_at(&status, "staleSince") == NULL);
+        !HAS(&status, MirrorStatus.staleSince));
     metric_text_single(text, "reckon_mirror_current_timestamp_seconds", "gauge",
         "Time until which the mirror is known to have all changes",
-        mirror_time_ms(&status, "currentUntil") / 1000);
+        mirror_time_ms(&status, KEY_OF(MirrorStatus.currentUntil)) / 1000);
     metric_text_single(text, "reckon_mirror_refused_resources", "gauge",
-        "Resources that the mirror cannot follow", tree_count(tree_at(&status, "refused")));
+        "Resources that the mirror cannot follow", GET_COUNT(&status, MirrorStatus.refused));
 }
 
 void exchange_mirror_status(struct exchange *exchange)
@@ -242,9 +246,9 @@ void exchange_mirror_status(struct exchange *exchange)
         return;
     }
     if (tree.err == ERR_OK) {
-        problems = tree_shallow(&tree, tree_at(&status, "problems"));
+        problems = tree_shallow(&tree, GET(&status, MirrorStatus.problems));
         add_unserved(&tree, view, &problems);
-        tree_set(&tree, &status, "problems", problems);
+        SET_FIELD(&tree, &status, MirrorStatus.problems, problems);
     }
     if (exchange_check(exchange, tree.err)) {
         exchange_answer(exchange, 200, &status);

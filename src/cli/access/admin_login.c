@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "cli/remote/remote.h"
+#include "schema/history/history_field.h"
 #include "schema/tree.h"
 #include "server/remote/client_config.h"
 
@@ -69,7 +70,7 @@ static enum err find_address(struct console *console, const char *path, struct e
     if (err != ERR_OK) {
         return err;
     }
-    if (!copy(&console->addresses, tree_text(outcome.doc, "address")) ||
+    if (!copy(&console->addresses, GET_TEXT(outcome.doc, ServerAddress.address)) ||
         !copy(&console->addresses, bytes_of("", 1))) {
         return error_set(error, outcome.code == 0 ? ERR_TIMEOUT : ERR_REFUSED,
             "cannot ask the API for the server's address (give --server or --data): %s",

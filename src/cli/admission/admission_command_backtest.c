@@ -10,7 +10,7 @@
 #include "cli/history/history_command.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/word_wrap.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "server/data_dir.h"
 
 enum { FINDINGS = 100 };
@@ -76,18 +76,22 @@ static struct bytes make_path(struct admission_command *command)
 
 static void add_finding(struct text_table *table, const struct doc *item)
 {
-    const struct doc *who = tree_at(item, "who"), *object = tree_at(item, "object");
-    struct bytes namespace = tree_text(object, "namespace"), part = tree_text(item, "subresource");
+    const struct doc *who = GET(item, BacktestFinding.who),
+                     *object = GET(item, BacktestFinding.object);
+    struct bytes namespace = GET_TEXT(object, HistoryObject.namespace),
+                 part = GET_TEXT(item, BacktestFinding.subresource);
 
-    text_table_format(table, "%lld", (long long)tree_int(who, "revision"));
-    text_table_add(table, tree_text(who, "time"));
-    text_table_add(table, tree_text(who, tree_at(who, "reactor") != NULL ? "reactor" : "user"));
-    text_table_format(table, "%.*s%s%.*s", TEXT_OF(tree_text(item, "operation")),
+    text_table_format(table, "%lld", (long long)GET_INT(who, Author.revision));
+    text_table_add(table, GET_TEXT(who, Author.time));
+    text_table_add(table,
+        field_get_text(who, HAS(who, Author.reactor) ? FIELD(Author.reactor) : FIELD(Author.user)));
+    text_table_format(table, "%.*s%s%.*s", TEXT_OF(GET_TEXT(item, BacktestFinding.operation)),
         part.size > 0 ? " " : "", TEXT_OF(part));
-    text_table_format(table, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(object, "type")),
-        TEXT_OF(tree_text(object, "name")), namespace.size > 0 ? " -n " : "", TEXT_OF(namespace));
-    text_table_add(table, tree_text(item, "outcome"));
-    text_table_add(table, tree_text(item, "message"));
+    text_table_format(table, "%.*s/%.*s%s%.*s", TEXT_OF(GET_TEXT(object, HistoryObject.type)),
+        TEXT_OF(GET_TEXT(object, HistoryObject.name)), namespace.size > 0 ? " -n " : "",
+        TEXT_OF(namespace));
+    text_table_add(table, GET_TEXT(item, BacktestFinding.outcome));
+    text_table_add(table, GET_TEXT(item, BacktestFinding.message));
     text_table_end_line(table);
 }
 
@@ -107,23 +111,25 @@ static void add_findings(struct text_table *table, const struct doc *items)
 
 static void summarize(const struct doc *answer, char out_text[ERROR_TEXT_MAX])
 {
-    const struct doc *counts = tree_at(answer, "counts");
-    long long refused = tree_int(counts, "refused"), warned = tree_int(counts, "warned");
-    long long audited = tree_int(counts, "audited"), pruned = tree_int(counts, "pruned");
+    const struct doc *counts = GET(answer, BacktestResult.counts);
+    long long refused = GET_INT(counts, BacktestCounts.refused),
+              warned = GET_INT(counts, BacktestCounts.warned);
+    long long audited = GET_INT(counts, BacktestCounts.audited),
+              pruned = GET_INT(counts, BacktestCounts.pruned);
 
     (void)snprintf(out_text, ERROR_TEXT_MAX,
         "Checked %lld writes after revision %lld: %lld refused, %lld warned, %lld audited, %lld "
         "pruned.\n%s%s",
-        (long long)tree_int(answer, "checked"), (long long)tree_int(answer, "from"), refused,
-        warned, audited, pruned,
-        refused + warned + audited + pruned > tree_count(tree_at(answer, "items"))
+        (long long)GET_INT(answer, BacktestResult.checked),
+        (long long)GET_INT(answer, BacktestResult.from), refused, warned, audited, pruned,
+        refused + warned + audited + pruned > GET_COUNT(answer, BacktestResult.items)
             ? "Only the first are listed: use --limit N to list more.\n"
             : "",
-        tree_int(answer, "skippedSecrets") > 0
+        GET_INT(answer, BacktestResult.skippedSecrets) > 0
             ? "Writes of Secrets were skipped: use --show-secrets to check them.\n"
             : "");
-    FOR_EACH (omission, tree_at(answer, "omitted")) {
-        word_wrap_format(stderr, "Warning: %.*s.", TEXT_OF(tree_text(omission, "message")));
+    FOR_EACH (omission, GET_LIST(answer, BacktestResult.omitted)) {
+        word_wrap_format(stderr, "Warning: %.*s.", TEXT_OF(GET_TEXT(omission, Omission.message)));
     }
 }
 
@@ -158,8 +164,8 @@ enum exit_code run_backtest(const struct arguments *arguments)
     if (command.tree.err == ERR_OK && output != NULL) {
         print_encoded(&command, &answer);
     } else if (command.tree.err == ERR_OK) {
-        if (tree_count(tree_at(&answer, "items")) > 0) {
-            add_findings(&command.table, tree_at(&answer, "items"));
+        if (GET_COUNT(&answer, BacktestResult.items) > 0) {
+            add_findings(&command.table, GET(&answer, BacktestResult.items));
         }
         summarize(&answer, summary);
     }

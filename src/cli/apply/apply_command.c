@@ -19,7 +19,7 @@
 #include "cli/output/shown_print.h"
 #include "history/releases/gitops_tracking.h"
 #include "history/rollback/execution/rollback_deadline.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum {
     ARENA_MAX = 1 << 30,
@@ -99,7 +99,7 @@ static enum err send_request(struct command *command, const char *path, struct d
 /* -- The request ------------------------------------------------------------------------------- */
 
 static enum err add_duration(
-    struct command *command, const char *flag, const char *typed, const char *member)
+    struct command *command, const char *flag, const char *typed, field_id member)
 {
     uint64_t duration_ms;
 
@@ -108,7 +108,7 @@ static enum err add_duration(
         return error_set(&command->error, ERR_INVALID,
             "%s: \"%.50s\" is not a duration from 1s to 24h, such as 5m", flag, typed);
     }
-    tree_set(&command->tree, &command->request, member, doc_uint(duration_ms / MS_PER_S));
+    field_put(&command->tree, &command->request, member, doc_uint(duration_ms / MS_PER_S));
     return ERR_OK;
 }
 
@@ -128,7 +128,7 @@ static enum err read_format(struct command *command)
         return error_set(&command->error, ERR_INVALID,
             "-o markdown requires --dry-run, and cannot be combined with --json");
     }
-    tree_set(&command->tree, &command->request, "listErrors", doc_bool(true));
+    SET_FIELD(&command->tree, &command->request, ApplyRequest.listErrors, doc_bool(true));
     return ERR_OK;
 }
 
@@ -149,7 +149,8 @@ static enum err read_release(struct command *command)
         return error_set(&command->error, ERR_INVALID,
             "--release requires --dry-run, and cannot be combined with --prune");
     }
-    tree_set(&command->tree, &command->request, "release", doc_text(arguments->tool_release));
+    SET_FIELD(
+        &command->tree, &command->request, ApplyRequest.release, doc_text(arguments->tool_release));
     return ERR_OK;
 }
 
@@ -178,25 +179,26 @@ static enum err read_flags(struct command *command)
         return error_set(&command->error, ERR_INVALID, "--prune and --applyset require each other");
     }
     if (arguments->prune) {
-        tree_set(tree, &command->request, "applySet", doc_text(arguments->applyset));
+        SET_FIELD(tree, &command->request, ApplyRequest.applySet, doc_text(arguments->applyset));
     }
-    tree_set(tree, &command->request, "dryRun", doc_bool(arguments->dry_run));
-    tree_set(tree, &command->request, "force", doc_bool(arguments->force_conflicts));
-    tree_set(tree, &command->request, "deleteData", doc_bool(arguments->delete_data));
+    SET_FIELD(tree, &command->request, ApplyRequest.dryRun, doc_bool(arguments->dry_run));
+    SET_FIELD(tree, &command->request, ApplyRequest.force, doc_bool(arguments->force_conflicts));
+    SET_FIELD(tree, &command->request, ApplyRequest.deleteData, doc_bool(arguments->delete_data));
     if (arguments->reason != NULL) {
-        tree_set(tree, &command->request, "reason", doc_text(arguments->reason));
+        SET_FIELD(tree, &command->request, ApplyRequest.reason, doc_text(arguments->reason));
     }
     if (arguments->field_manager != NULL) {
-        tree_set(tree, &command->request, "fieldManager", doc_text(arguments->field_manager));
+        SET_FIELD(
+            tree, &command->request, ApplyRequest.fieldManager, doc_text(arguments->field_manager));
     }
     if (arguments->rollback_on_failure) {
         err = add_duration(command, "--timeout",
             arguments->health_timeout != NULL ? arguments->health_timeout : "5m",
-            "healthyWithinSeconds");
+            FIELD(ApplyRequest.healthyWithinSeconds));
     }
     if (err == ERR_OK && arguments->confirm_within != NULL) {
-        err = add_duration(
-            command, "--confirm-within", arguments->confirm_within, "confirmWithinSeconds");
+        err = add_duration(command, "--confirm-within", arguments->confirm_within,
+            FIELD(ApplyRequest.confirmWithinSeconds));
     }
     return err;
 }
@@ -234,10 +236,10 @@ static enum err add_documents(struct command *command)
                                  : kubectl_call_namespace(&command->call, &command->arena,
                                        &namespace, &command->error);
 
-    tree_set(tree, &command->request, "namespace", doc_string(namespace));
-    tree_set(tree, &command->request, "enforceNamespace", doc_bool(given != NULL));
-    tree_set(tree, &command->request, "items", command->input.objects);
-    tree_set(tree, &command->request, "sources", command->input.sources);
+    SET_FIELD(tree, &command->request, ApplyRequest.namespace, doc_string(namespace));
+    SET_FIELD(tree, &command->request, ApplyRequest.enforceNamespace, doc_bool(given != NULL));
+    SET_FIELD(tree, &command->request, ApplyRequest.items, command->input.objects);
+    SET_FIELD(tree, &command->request, ApplyRequest.sources, command->input.sources);
     return err;
 }
 
@@ -250,8 +252,8 @@ static enum err report_errors(struct command *command)
 
     print_lines("reckon apply: ", &command->input.errors);
     if (command->input.objects.count > 0 && !command->input.is_full && !command->is_markdown) {
-        tree_set(&command->tree, &command->request, "dryRun", doc_bool(true));
-        (void)doc_object_remove(&command->request, bytes_of_string("applySet"));
+        SET_FIELD(&command->tree, &command->request, ApplyRequest.dryRun, doc_bool(true));
+        (void)doc_object_remove(&command->request, KEY_BYTES(ApplyRequest.applySet));
         err = add_documents(command);
         err = err == ERR_OK ? send_request(command, "/record/apply", &ignored) : err;
     }
@@ -262,24 +264,24 @@ static enum err report_errors(struct command *command)
 
 static void print_summary(const struct command *command, const struct doc *answer)
 {
-    const struct doc *changes = tree_at(answer, "changes");
+    const struct doc *changes = GET(answer, ApplyResult.changes);
     unsigned created = 0, pruned = 0;
 
     FOR_EACH (change, changes) {
-        created += text_is(tree_text(change, "action"), "create");
-        pruned += text_is(tree_text(change, "action"), "delete");
+        created += TEXT_IS(change, PlanChange.action, "create");
+        pruned += TEXT_IS(change, PlanChange.action, "delete");
     }
     (void)printf("%u created, %u changed, ", created, tree_count(changes) - created - pruned);
     if (command->arguments->prune || pruned > 0) {
         (void)printf("%u pruned, ", pruned);
     }
-    (void)printf("%lld unchanged. ", (long long)tree_int(answer, "unchanged"));
-    if (tree_int(answer, "revision") > 0) {
-        (void)printf(
-            "Done, in one entry: revision %lld.\n", (long long)tree_int(answer, "revision"));
+    (void)printf("%lld unchanged. ", (long long)GET_INT(answer, ApplyResult.unchanged));
+    if (GET_INT(answer, ApplyResult.revision) > 0) {
+        (void)printf("Done, in one entry: revision %lld.\n",
+            (long long)GET_INT(answer, ApplyResult.revision));
     } else if (!command->arguments->dry_run) {
         (void)printf("Nothing to do.\n");
-    } else if (tree_int(answer, "dataLoss") > 0) {
+    } else if (GET_INT(answer, ApplyResult.dataLoss) > 0) {
         (void)printf("Dry run: this DESTROYS DATA, and needs --delete-data.\n");
     } else {
         (void)printf("Dry run: nothing was changed.\n");
@@ -376,7 +378,7 @@ static enum err print_outcome(const struct doc *deadline, bool is_quiet)
 static enum err follow(struct command *command, struct doc *answer)
 {
     const struct arguments *arguments = command->arguments;
-    struct doc *deadline = tree_member(answer, "deadline");
+    struct doc *deadline = tree_member(answer, KEY_OF(ApplyResult.deadline));
     enum err err;
 
     if (deadline != NULL && !command->is_json && arguments->confirm_within != NULL) {
@@ -407,7 +409,7 @@ static bool is_too_old_for_reason(struct command *command)
     call.is_quiet = true;
     return kubectl_call_raw(&call, "/record/history?limit=1&from=-1s&range=true", bytes_of(NULL, 0),
                &command->arena, &answer, &ignored) == ERR_OK &&
-           tree_at(&answer, "range") == NULL;
+           !HAS(&answer, HistoryResult.range);
 }
 
 static enum err apply(struct command *command)
@@ -437,18 +439,18 @@ static enum err apply(struct command *command)
         return error_set(&command->error, ERR_UNSUPPORTED,
             "nothing was changed: the server is too old for --reason, which needs version 0.8.0");
     }
-    if (err == ERR_OK && arguments->check_images && tree_at(&answer, "errors") == NULL) {
+    if (err == ERR_OK && arguments->check_images && !HAS(&answer, ApplyResult.errors)) {
         err = image_check_run(command->env, &command->tree, &answer, &command->error);
     }
     if (err != ERR_OK) {
         return err;
     }
     command->answer = answer;
-    if (tree_at(&answer, "errors") != NULL) {
-        print_lines("reckon apply: ", tree_at(&answer, "errors"));
+    if (HAS(&answer, ApplyResult.errors)) {
+        print_lines("reckon apply: ", GET(&answer, ApplyResult.errors));
         return ERR_REFUSED;
     }
-    print_lines("Warning: ", tree_at(&answer, "warnings"));
+    print_lines("Warning: ", GET(&answer, ApplyResult.warnings));
     if (!command->is_json && !command->is_markdown) {
         plan_print(&(struct plan_print){.arena = &command->arena,
                        .has_namespaces = arguments->namespace == NULL,
@@ -479,7 +481,7 @@ static enum err print_markdown(struct command *command, enum err outcome)
             tree_append(&command->tree, &command->input.errors, doc_text(command->error.text));
         }
         command->answer = doc_object();
-        tree_set(&command->tree, &command->answer, "errors", command->input.errors);
+        SET_FIELD(&command->tree, &command->answer, ApplyResult.errors, command->input.errors);
     }
     err = apply_markdown_write(
         &command->answer, bytes_of_string(release != NULL ? release : ""), &text);
@@ -511,7 +513,8 @@ enum exit_code run_confirm(const struct arguments *arguments)
     enum err err;
 
     begin(&command, arguments);
-    tree_set(&command.tree, &command.request, "name", doc_text(arguments->operands[0]));
+    SET_FIELD(
+        &command.tree, &command.request, ConfirmRequest.name, doc_text(arguments->operands[0]));
     err = send_request(&command, "/record/confirm", &answer);
     if (err == ERR_OK) {
         (void)printf("%s is confirmed: the change stays.\n", arguments->operands[0]);

@@ -7,7 +7,7 @@
 #include "base/utf8.h"
 #include "cli/history/change_print.h"
 #include "cli/history/rollback/plan_print.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum {
     MEMORY_MAX = 1 << 30,
@@ -77,17 +77,18 @@ static void put_code(struct comment *comment, const char *prefix, struct bytes r
 
 static void put_message(struct comment *comment, const struct doc *item)
 {
-    put_code(comment, "", item->type == DOC_STRING ? doc_bytes(item) : tree_text(item, "message"));
+    put_code(
+        comment, "", item->type == DOC_STRING ? doc_bytes(item) : GET_TEXT(item, Omission.message));
 }
 
 static void put_finding(struct comment *comment, const struct doc *finding)
 {
     put_code(comment, "", plan_print_name(finding, comment->tree.arena));
     put_code(comment,
-        text_is(tree_text(finding, "when"), "restart") ? ", at its next restart: " : ": ",
-        tree_text(finding, "why"));
-    put_code(comment, ". ID: ", tree_text(finding, "id"));
-    put_code(comment, ". Reason: ", tree_text(finding, "reason"));
+        TEXT_IS(finding, BreakageFinding.when, "restart") ? ", at its next restart: " : ": ",
+        GET_TEXT(finding, BreakageFinding.why));
+    put_code(comment, ". ID: ", GET_TEXT(finding, BreakageFinding.id));
+    put_code(comment, ". Reason: ", GET_TEXT(finding, BreakageFinding.reason));
 }
 
 static void put_consequence(struct comment *comment, const struct doc *consequence)
@@ -124,12 +125,12 @@ static struct doc hide_values(struct tree *tree, const struct doc *visible)
     FOR_EACH (field, visible) {
         struct doc hidden = doc_object();
 
-        tree_set_some(tree, &hidden, "path", tree_text(field, "path"));
-        if (tree_at(field, "before") != NULL) {
-            tree_set(tree, &hidden, "before", doc_text("hidden"));
+        SET_TEXT(tree, &hidden, FieldChange.path, GET_TEXT(field, FieldChange.path));
+        if (HAS(field, FieldChange.before)) {
+            SET_FIELD(tree, &hidden, FieldChange.before, doc_text("hidden"));
         }
-        if (tree_at(field, "after") != NULL) {
-            tree_set(tree, &hidden, "after", doc_text("hidden"));
+        if (HAS(field, FieldChange.after)) {
+            SET_FIELD(tree, &hidden, FieldChange.after, doc_text("hidden"));
         }
         tree_append(tree, &fields, hidden);
     }
@@ -139,13 +140,13 @@ static struct doc hide_values(struct tree *tree, const struct doc *visible)
 /* An item for change_print_item() with only the fields to show. */
 static struct doc item_of(struct tree *tree, const struct doc *change)
 {
-    const struct doc *contents = tree_at(change, "contents");
+    const struct doc *contents = GET(change, PlanChange.contents);
     const struct doc *fields = contents != NULL ? contents : change_print_fields(change);
     struct doc item = doc_object();
 
     if (fields != NULL) {
-        tree_set(tree, &item, "fields",
-            text_is(tree_text(change, "kind"), "secret") ? hide_values(tree, fields) : *fields);
+        SET_FIELD(tree, &item, Change.fields,
+            TEXT_IS(change, PlanChange.kind, "secret") ? hide_values(tree, fields) : *fields);
     }
     return item;
 }
@@ -153,7 +154,7 @@ static struct doc item_of(struct tree *tree, const struct doc *change)
 static void put_heading(struct comment *comment, const struct doc *change)
 {
     struct arena *arena = comment->tree.arena;
-    const struct bytes action = tree_text(change, "action");
+    const struct bytes action = GET_TEXT(change, PlanChange.action);
     const struct bytes rename = change_print_rename(change, arena);
 
     put(comment, "%s ",
@@ -178,11 +179,11 @@ static bool put_change(struct comment *comment, const struct doc *change, size_t
     struct bytes rest, line;
 
     put_heading(comment, change);
-    if (tree_at(&shown, "fields") == NULL) {
-        return !text_is(tree_text(change, "action"), "create");
+    if (!HAS(&shown, Change.fields)) {
+        return !TEXT_IS(change, PlanChange.action, "create");
     }
     if (comment->out->size >= size_max) {
-        return tree_count(tree_at(&shown, "fields")) == 0;
+        return GET_COUNT(&shown, Change.fields) == 0;
     }
     if (comment->tree.err == ERR_OK) {
         /* With one column, the old and the new value get a line each. */
@@ -236,15 +237,15 @@ static void put_diff(struct comment *comment, const struct doc *changes)
 
 static const char *headline_of(const struct doc *answer)
 {
-    const struct bytes verdict = tree_text(answer, "verdict");
+    const struct bytes verdict = GET_TEXT(answer, ApplyResult.verdict);
 
-    if (tree_int(answer, "refused") > 0) {
+    if (GET_INT(answer, ApplyResult.refused) > 0) {
         return "this change would be refused";
     }
     if (verdict.size == 0) {
         return "the check did not run; see the job's log";
     }
-    if (tree_count(tree_at(answer, "breakage")) == 0 && tree_int(answer, "dataLoss") > 0) {
+    if (GET_COUNT(answer, ApplyResult.breakage) == 0 && GET_INT(answer, ApplyResult.dataLoss) > 0) {
         return "this change would destroy data";
     }
     return text_is(verdict, "breaks") ? "this change would break something"
@@ -260,22 +261,23 @@ enum err apply_markdown_write(const struct doc *answer, struct bytes release, st
     put(&comment, "## reckon");
     put_code(&comment, " check of ", release);
     put(&comment, ": %s\n", headline_of(answer));
-    if (tree_int(answer, "dataLoss") > 0) {
+    if (GET_INT(answer, ApplyResult.dataLoss) > 0) {
         put(&comment, "\n**This change destroys data.**\n");
     }
-    if (tree_is_true(answer, "incomplete")) {
+    if (GET_BOOL(answer, ApplyResult.incomplete)) {
         put(&comment, "\n**The change is too large to check completely.**\n");
     }
-    put_list(&comment, "Errors", tree_at(answer, "errors"), put_message);
-    put_list(&comment, "Would break", tree_at(answer, "breakage"), put_finding);
-    put_list(&comment, "Could not tell", tree_at(answer, "uncertain"), put_finding);
-    put_list(&comment, "Accepted", tree_at(answer, "accepted"), put_finding);
-    put_list(&comment, "Not checked", tree_at(answer, "notChecked"), put_message);
-    put_list(&comment, "Consequences", tree_at(answer, "consequences"), put_consequence);
-    put_list(&comment, "Warnings", tree_at(answer, "warnings"), put_message);
-    put_diff(&comment, tree_at(answer, "changes"));
-    if (tree_at(answer, "unchanged") != NULL) {
-        put(&comment, "\nUnchanged objects: %lld\n", (long long)tree_int(answer, "unchanged"));
+    put_list(&comment, "Errors", GET(answer, ApplyResult.errors), put_message);
+    put_list(&comment, "Would break", GET(answer, ApplyResult.breakage), put_finding);
+    put_list(&comment, "Could not tell", GET(answer, ApplyResult.uncertain), put_finding);
+    put_list(&comment, "Accepted", GET(answer, ApplyResult.accepted), put_finding);
+    put_list(&comment, "Not checked", GET(answer, ApplyResult.notChecked), put_message);
+    put_list(&comment, "Consequences", GET(answer, ApplyResult.consequences), put_consequence);
+    put_list(&comment, "Warnings", GET(answer, ApplyResult.warnings), put_message);
+    put_diff(&comment, GET(answer, ApplyResult.changes));
+    if (HAS(answer, ApplyResult.unchanged)) {
+        put(&comment, "\nUnchanged objects: %lld\n",
+            (long long)GET_INT(answer, ApplyResult.unchanged));
     }
     return comment.tree.err;
 }

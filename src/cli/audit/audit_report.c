@@ -8,7 +8,7 @@
 #include "cli/history/history_command.h"
 #include "cli/output/shown_print.h"
 #include "history/replay/authors/impersonation.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum { TABLE_FIELDS_MAX = 8 };
 
@@ -59,7 +59,7 @@ enum err audit_report_quote(struct bytes text, struct buffer *out)
 /* A report column. An array of columns is terminated by a NULL title. */
 struct column {
     const char *title;
-    const char *path; /* The path of the value within a result item. */
+    field_id path; /* The path of the value within a result item. */
     bool is_csv_only;
 };
 
@@ -82,20 +82,20 @@ static struct bytes join_names(struct tree *tree, const struct doc *names)
     return text_format(tree->arena, "%.*s", TEXT_OF(buffer_bytes(&text)));
 }
 
-static struct bytes cell_of(
-    struct history_printer *writing, const struct doc *item, const char *path)
+static struct bytes cell_of(struct history_printer *writing, const struct doc *item, field_id path)
 {
-    const struct doc *value = tree_at(item, path);
-    struct bytes namespace = tree_text(value, "namespace");
+    const struct doc *value = field_get(item, path);
+    struct bytes namespace = GET_TEXT(value, HistoryObject.namespace);
 
-    if (strcmp(path, "who.user") == 0 && !is_csv(writing)) {
+    if (path == FIELD(Change.who.user) && !is_csv(writing)) {
         return impersonation_add_hints(
-            writing->tree.arena, tree_text(tree_at(item, "who"), "user"), tree_at(item, "who"));
+            writing->tree.arena, GET_TEXT(item, Change.who.user), GET(item, Change.who));
     }
-    if (tree_at(value, "entry") != NULL) { /* The author of a change. */
-        return is_csv(writing) ? tree_text(value, "user")
-                               : impersonation_format(writing->tree.arena,
-                                     tree_text(value, "impersonator"), tree_text(value, "user"));
+    if (HAS(value, Author.entry)) { /* The author of a change. */
+        return is_csv(writing)
+                   ? GET_TEXT(value, Author.user)
+                   : impersonation_format(writing->tree.arena, GET_TEXT(value, Author.impersonator),
+                         GET_TEXT(value, Author.user));
     }
     switch (value != NULL ? value->type : DOC_NULL) {
     case DOC_STRING:
@@ -104,13 +104,14 @@ static struct bytes cell_of(
         return text_format(writing->tree.arena, "%lld", (long long)value->integer);
     case DOC_OBJECT: /* "RoleBinding/shop/deployers", "configmap/shop/settings" */
         return text_format(writing->tree.arena, "%.*s%.*s/%.*s%s%.*s",
-            TEXT_OF(tree_text(value, "kind")), TEXT_OF(tree_text(value, "type")),
-            TEXT_OF(namespace), namespace.size > 0 ? "/" : "", TEXT_OF(tree_text(value, "name")));
+            TEXT_OF(GET_TEXT(value, RBACName.kind)), TEXT_OF(GET_TEXT(value, HistoryObject.type)),
+            TEXT_OF(namespace), namespace.size > 0 ? "/" : "",
+            TEXT_OF(GET_TEXT(value, HistoryObject.name)));
     case DOC_ARRAY:
-        return strcmp(path, "fields") == 0 ? history_command_fields(writing, value,
-                                                 is_csv(writing) ? DIFF_COMPLETE : DIFF_SENTENCE,
-                                                 is_csv(writing) ? UINT32_MAX : TABLE_FIELDS_MAX)
-                                           : join_names(&writing->tree, value);
+        return path == FIELD(Change.fields) ? history_command_fields(writing, value,
+                                                  is_csv(writing) ? DIFF_COMPLETE : DIFF_SENTENCE,
+                                                  is_csv(writing) ? UINT32_MAX : TABLE_FIELDS_MAX)
+                                            : join_names(&writing->tree, value);
     default:
         return bytes_of_string(is_csv(writing) ? "" : "-");
     }
@@ -119,11 +120,11 @@ static struct bytes cell_of(
 /* "Warning: ..." for missing data, or "Note: ..." for what the report omits by design. */
 static struct bytes describe_omission(struct history_printer *writing, const struct doc *omission)
 {
-    const struct bytes reason = tree_text(omission, "reason");
+    const struct bytes reason = GET_TEXT(omission, Omission.reason);
 
     return text_format(writing->tree.arena, "%s: %.*s.",
         text_is(reason, "filter") || text_is(reason, "scope") ? "Note" : "Warning",
-        TEXT_OF(tree_text(omission, "message")));
+        TEXT_OF(GET_TEXT(omission, Omission.message)));
 }
 
 static void append_cell(struct history_printer *writing, struct bytes cell, struct buffer *line)
@@ -164,17 +165,17 @@ static void write_row(struct history_printer *writing, const struct column *colu
 static void write_report(
     struct history_printer *writing, const struct column *columns, const struct doc *answer)
 {
-    const struct doc *items = tree_at(answer, "items"), *from = tree_at(answer, "from"),
-                     *to = tree_at(answer, "to"), *omitted = tree_at(answer, "omitted");
+    const struct doc *items = GET(answer, ChangesReport.items), *from = GET(answer, Report.from),
+                     *to = GET(answer, Report.to), *omitted = GET(answer, Report.omitted);
     struct bytes title = bytes_of_string("OMITTED");
 
     /* Servers before 0.6.0 send no `omitted`. */
     (void)fprintf(stderr, "%sPeriod: %.*s (revision %lld) to %.*s (revision %lld)\n",
-        omitted == NULL && tree_is_true(answer, "truncated")
+        omitted == NULL && GET_BOOL(answer, Report.truncated)
             ? "Warning: the log does not reach back as far as requested.\n"
             : "",
-        TEXT_OF(tree_text(from, "time")), (long long)tree_int(from, "revision"),
-        TEXT_OF(tree_text(to, "time")), (long long)tree_int(to, "revision"));
+        TEXT_OF(GET_TEXT(from, HistoryPoint.time)), (long long)GET_INT(from, HistoryPoint.revision),
+        TEXT_OF(GET_TEXT(to, HistoryPoint.time)), (long long)GET_INT(to, HistoryPoint.revision));
     FOR_EACH (omission, omitted) {
         const struct bytes line = describe_omission(writing, omission);
 
@@ -197,48 +198,58 @@ static void write_report(
 static void write_grants(struct history_printer *writing, const struct doc *answer)
 {
     bool is_point_in_time = writing->arguments->period == NULL;
-    const struct column columns[] = {{"SUBJECT", "subject", false}, {"BINDING", "binding", false},
-        {"ROLE", "role", false}, {"GRANTED", "start.time", is_point_in_time},
-        {"GRANTED BY", "start", is_point_in_time}, {"REVOKED", "end.time", is_point_in_time},
-        {"REVOKED BY", "end", true}, {"ONLY NAMES", "resourceNames", false},
-        {"GRANT IMPERSONATOR", "start.impersonator", true},
-        {"REVOCATION IMPERSONATOR", "end.impersonator", true}, {0}};
+    const struct column columns[] = {{"SUBJECT", FIELD(Grant.subject), false},
+        {"BINDING", FIELD(Grant.binding), false}, {"ROLE", FIELD(Grant.role), false},
+        {"GRANTED", FIELD(Grant.start.time), is_point_in_time},
+        {"GRANTED BY", FIELD(Grant.start), is_point_in_time},
+        {"REVOKED", FIELD(Grant.end.time), is_point_in_time},
+        {"REVOKED BY", FIELD(Grant.end), true}, {"ONLY NAMES", FIELD(Grant.resourceNames), false},
+        {"GRANT IMPERSONATOR", FIELD(Grant.start.impersonator), true},
+        {"REVOCATION IMPERSONATOR", FIELD(Grant.end.impersonator), true}, {0}};
 
     write_report(writing, columns, answer);
 }
 
 static void write_images(struct history_printer *writing, const struct doc *answer)
 {
-    static const struct column columns[] = {{"NAMESPACE", "namespace", false},
-        {"POD", "pod", false}, {"CONTAINER", "container", false}, {"OWNER", "owner", true},
-        {"NODE", "node", false}, {"START", "start", false}, {"END", "end", false},
-        {"IMAGE", "image", false}, {"IMAGE ID", "imageID", true}, {0}};
+    static const struct column columns[] = {{"NAMESPACE", FIELD(ImageRun.namespace), false},
+        {"POD", FIELD(ImageRun.pod), false}, {"CONTAINER", FIELD(ImageRun.container), false},
+        {"OWNER", FIELD(ImageRun.owner), true}, {"NODE", FIELD(ImageRun.node), false},
+        {"START", FIELD(ImageRun.start), false}, {"END", FIELD(ImageRun.end), false},
+        {"IMAGE", FIELD(ImageRun.image), false}, {"IMAGE ID", FIELD(ImageRun.imageID), true}, {0}};
 
     write_report(writing, columns, answer);
 }
 
 static void write_changes(struct history_printer *writing, const struct doc *answer)
 {
-    static const struct column columns[] = {{"REVISION", "who.revision", false},
-        {"TIME", "who.time", false}, {"USER", "who.user", false},
-        {"IMPERSONATOR", "who.impersonator", false}, {"USER SOURCE", "who.authorSource", true},
-        {"ADDRESS", "who.address", true}, {"WITH", "who.with", false}, {"OBJECT", "object", false},
-        {"CHANGE", "change", false}, {"FIELDS", "fields", false}, {"REASON", "who.reason", true},
-        {"SESSION NAME", "who.sessionName", true}, {"CANDIDATES", "who.candidates", true}, {0}};
+    static const struct column columns[] = {{"REVISION", FIELD(Change.who.revision), false},
+        {"TIME", FIELD(Change.who.time), false}, {"USER", FIELD(Change.who.user), false},
+        {"IMPERSONATOR", FIELD(Change.who.impersonator), false},
+        {"USER SOURCE", FIELD(Change.who.authorSource), true},
+        {"ADDRESS", FIELD(Change.who.address), true}, {"WITH", FIELD(Change.who.with), false},
+        {"OBJECT", FIELD(Change.object), false}, {"CHANGE", FIELD(Change.change), false},
+        {"FIELDS", FIELD(Change.fields), false}, {"REASON", FIELD(Change.who.reason), true},
+        {"SESSION NAME", FIELD(Change.who.sessionName), true},
+        {"CANDIDATES", FIELD(Change.who.candidates), true}, {0}};
 
     /* The rows of created and deleted objects have no values. */
-    FOR_EACH (item, tree_at(answer, "items")) {
-        writing->is_shortened |= !text_is(tree_text(item, "change"), "changed");
+    FOR_EACH (item, GET_LIST(answer, ChangesReport.items)) {
+        writing->is_shortened |= !TEXT_IS(item, Change.change, "changed");
     }
     write_report(writing, columns, answer);
 }
 
 static void write_reads(struct history_printer *writing, const struct doc *answer)
 {
-    static const struct column columns[] = {{"TIME", "who.time", false}, {"USER", "who", false},
-        {"IMPERSONATOR", "who.impersonator", true}, {"REQUEST", "request", false},
-        {"NAMESPACE", "namespace", false}, {"NAME", "name", false}, {"COUNT", "count", false},
-        {"ADDRESS", "who.address", false}, {"WITH", "who.with", true}, {"ENTRY", "who.entry", true},
+    static const struct column columns[] = {{"TIME", FIELD(SecretRead.who.time), false},
+        {"USER", FIELD(SecretRead.who), false},
+        {"IMPERSONATOR", FIELD(SecretRead.who.impersonator), true},
+        {"REQUEST", FIELD(SecretRead.request), false},
+        {"NAMESPACE", FIELD(SecretRead.namespace), false}, {"NAME", FIELD(SecretRead.name), false},
+        {"COUNT", FIELD(SecretRead.count), false},
+        {"ADDRESS", FIELD(SecretRead.who.address), false},
+        {"WITH", FIELD(SecretRead.who.with), true}, {"ENTRY", FIELD(SecretRead.who.entry), true},
         {0}};
 
     write_report(writing, columns, answer);

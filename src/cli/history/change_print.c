@@ -7,7 +7,7 @@
 #include "cli/output/terminal_style_linux.h"
 #include "history/diff/field_hunks.h"
 #include "history/replay/authors/impersonation.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 #define BOLD "\033[1m"
 #define RED "\033[31m"
@@ -53,10 +53,11 @@ static void put_text(struct printer *printer, const char *colour, struct bytes t
 
 static struct bytes name_of(struct printer *printer, const struct doc *item)
 {
-    const struct doc *object = tree_at(item, "object");
-    struct bytes namespace = tree_text(object, "namespace");
-    struct bytes name = text_format(printer->tree.arena, "%.*s/%.*s",
-        TEXT_OF(tree_text(object, "type")), TEXT_OF(tree_text(object, "name")));
+    const struct doc *object = GET(item, Change.object);
+    struct bytes namespace = GET_TEXT(object, HistoryObject.namespace);
+    struct bytes name =
+        text_format(printer->tree.arena, "%.*s/%.*s", TEXT_OF(GET_TEXT(object, HistoryObject.type)),
+            TEXT_OF(GET_TEXT(object, HistoryObject.name)));
 
     return printer->options->has_namespaces && namespace.size > 0
                ? text_format(printer->tree.arena, "%.*s -n %.*s", TEXT_OF(name), TEXT_OF(namespace))
@@ -65,16 +66,17 @@ static struct bytes name_of(struct printer *printer, const struct doc *item)
 
 const struct doc *change_print_fields(const struct doc *item)
 {
-    if (tree_at(item, "renamedTo") != NULL) {
+    if (HAS(item, Change.renamedTo)) {
         return NULL;
     }
-    return tree_at(item, tree_at(item, "renamed") != NULL ? "renamed.fields" : "fields");
+    return field_get(
+        item, HAS(item, Change.renamed) ? FIELD(Change.renamed.fields) : FIELD(Change.fields));
 }
 
 struct bytes change_print_rename(const struct doc *item, struct arena *arena)
 {
-    const struct bytes from = tree_text(tree_at(item, "renamed"), "from");
-    const struct bytes name = from.size > 0 ? from : tree_text(item, "renamedTo");
+    const struct bytes from = GET_TEXT(item, Change.renamed.from);
+    const struct bytes name = from.size > 0 ? from : GET_TEXT(item, Change.renamedTo);
 
     return name.size == 0 ? name
                           : text_format(arena, "renamed %s %.*s", from.size > 0 ? "from" : "to",
@@ -99,8 +101,8 @@ static struct bytes author_of(struct printer *printer, const struct doc *who)
 {
     return text_format(printer->tree.arena, "%.*s%s, revision %lld",
         TEXT_OF(impersonation_author(printer->tree.arena, who)),
-        text_is(tree_text(who, "authorSource"), "fieldManager") ? " (field manager)" : "",
-        (long long)tree_int(who, "revision"));
+        TEXT_IS(who, Author.authorSource, "fieldManager") ? " (field manager)" : "",
+        (long long)GET_INT(who, Author.revision));
 }
 
 /* Name the authors above the hunk, where patch ignores them: "ann, revision 7: -3 +3..5". */
@@ -109,15 +111,16 @@ static void put_line_authors(struct printer *printer, const struct doc *runs)
     int64_t revision = -1;
 
     FOR_EACH (run, runs) {
-        const struct doc *who = tree_at(run, "who");
-        uint32_t line = (uint32_t)tree_int(run, "line"), count = (uint32_t)tree_int(run, "count");
-        const char *sign = text_is(tree_text(run, "side"), "before") ? "-" : "+";
+        const struct doc *who = GET(run, LineRange.who);
+        uint32_t line = (uint32_t)GET_INT(run, LineRange.line),
+                 count = (uint32_t)GET_INT(run, LineRange.count);
+        const char *sign = TEXT_IS(run, LineRange.side, "before") ? "-" : "+";
 
-        if (tree_int(who, "revision") != revision) {
+        if (GET_INT(who, Author.revision) != revision) {
             put(printer, INDEX_OF(run) > 0 ? "\n" HUNK_INDENT "# " : HUNK_INDENT "# ");
             put_text(printer, YELLOW, author_of(printer, who));
             put(printer, ":");
-            revision = tree_int(who, "revision");
+            revision = GET_INT(who, Author.revision);
         }
         put_text(printer, NULL,
             count == 1
@@ -144,14 +147,14 @@ static void put_hunk_line(struct printer *printer, struct bytes line)
 
 static void put_hunk(struct printer *printer, const struct doc *hunk)
 {
-    const struct line_hunk range = {.from_line = (uint32_t)tree_int(hunk, "beforeLine"),
-        .from_count = (uint32_t)tree_int(hunk, "beforeCount"),
-        .to_line = (uint32_t)tree_int(hunk, "afterLine"),
-        .to_count = (uint32_t)tree_int(hunk, "afterCount")};
-    struct bytes text = tree_text(hunk, "text"), section = tree_text(hunk, "section"), line;
+    const struct line_hunk range = {.from_line = (uint32_t)GET_INT(hunk, Hunk.beforeLine),
+        .from_count = (uint32_t)GET_INT(hunk, Hunk.beforeCount),
+        .to_line = (uint32_t)GET_INT(hunk, Hunk.afterLine),
+        .to_count = (uint32_t)GET_INT(hunk, Hunk.afterCount)};
+    struct bytes text = GET_TEXT(hunk, Hunk.text), section = GET_TEXT(hunk, Hunk.section), line;
     char header[LINE_DIFF_HEADER_SIZE];
 
-    put_line_authors(printer, tree_at(hunk, "authors"));
+    put_line_authors(printer, GET(hunk, Hunk.authors));
     line_diff_header(&range, header);
     put(printer, HUNK_INDENT);
     put_text(printer, CYAN, bytes_of_string(header));
@@ -189,7 +192,7 @@ static void put_values(struct printer *printer, const struct diff_field *field)
 
 static void put_field(struct printer *printer, const struct doc *item)
 {
-    const struct doc *hunks = tree_at(item, "hunks");
+    const struct doc *hunks = GET(item, FieldChange.hunks);
     struct diff_field field;
 
     if (!diff_read_field(item, &field)) {
@@ -205,10 +208,10 @@ static void put_field(struct printer *printer, const struct doc *item)
                      : field.before == NULL ? " new, "
                      : field.after == NULL  ? " deleted, "
                                             : " ");
-        put_text(printer, NULL, tree_text(item, "summary"));
+        put_text(printer, NULL, GET_TEXT(item, FieldChange.summary));
     }
     put(printer, "\n");
-    if (tree_is_true(item, "moreAuthors")) {
+    if (GET_BOOL(item, FieldChange.moreAuthors)) {
         put(printer,
             HUNK_INDENT "# Only the last of many authors is named: use a shorter range.\n");
     }
@@ -233,32 +236,33 @@ enum err change_print_item(
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = OUTPUT_MAX};
     struct printer printer = {.options = print, .tree.arena = &arena, .out = out};
-    const struct doc fields = fields_of(&printer, item), *creator = tree_at(item, "who");
+    const struct doc fields = fields_of(&printer, item), *creator = GET(item, Change.who);
     const struct bytes rename = change_print_rename(item, &arena);
     struct bytes author = {0};
 
     put_text(&printer, BOLD, name_of(&printer, item));
     put(&printer, " ");
-    put_text(&printer, NULL, rename.size > 0 ? rename : tree_text(item, "change"));
+    put_text(&printer, NULL, rename.size > 0 ? rename : GET_TEXT(item, Change.change));
     put(&printer, "\n");
-    if (tree_is_true(item, "erased")) {
+    if (GET_BOOL(item, Change.erased)) {
         put(&printer, "  # A version was erased from the log, so fields may be missing.\n");
     }
-    if (tree_at(item, "deleted") != NULL) {
+    if (HAS(item, DiffItem.deleted)) {
         put(&printer, "  # deleted by ");
-        put_text(&printer, YELLOW, author_of(&printer, tree_at(item, "deleted")));
+        put_text(&printer, YELLOW, author_of(&printer, GET(item, DiffItem.deleted)));
         put(&printer, "\n");
     }
     if (creator != NULL) {
         put_author(&printer, author_of(&printer, creator), &author);
     }
     FOR_EACH (field, &fields) {
-        const struct doc *who = tree_at(field, "who") != NULL ? tree_at(field, "who") : creator;
+        const struct doc *who = HAS(field, FieldChange.who) ? GET(field, FieldChange.who) : creator;
 
         put_author(&printer,
-            tree_at(field, "hunks.0.authors") != NULL ? bytes_of_string("several revisions")
-            : who != NULL                             ? author_of(&printer, who)
-                                                      : bytes_of_string("unknown author"),
+            HAS(GET_FIRST(field, FieldChange.hunks), Hunk.authors)
+                ? bytes_of_string("several revisions")
+            : who != NULL ? author_of(&printer, who)
+                          : bytes_of_string("unknown author"),
             &author);
         put_field(&printer, field);
     }
@@ -279,12 +283,12 @@ static struct totals count_lines(struct printer *printer, const struct doc *item
     struct totals totals = {0};
 
     FOR_EACH (field, &fields) {
-        bool has_hunks = tree_at(field, "hunks") != NULL;
+        bool has_hunks = HAS(field, FieldChange.hunks);
 
         totals.added +=
-            has_hunks ? (uint32_t)tree_int(field, "added") : tree_at(field, "after") != NULL;
-        totals.removed +=
-            has_hunks ? (uint32_t)tree_int(field, "removed") : tree_at(field, "before") != NULL;
+            has_hunks ? (uint32_t)GET_INT(field, FieldChange.added) : HAS(field, FieldChange.after);
+        totals.removed += has_hunks ? (uint32_t)GET_INT(field, FieldChange.removed)
+                                    : HAS(field, FieldChange.before);
     }
     arena_release(printer->tree.arena, mark);
     return totals;
@@ -321,7 +325,7 @@ enum err change_print_stat(
     }
     FOR_EACH (item, items) {
         const struct totals totals = count_lines(&printer, item);
-        struct bytes name = name_of(&printer, item), change = tree_text(item, "change");
+        struct bytes name = name_of(&printer, item), change = GET_TEXT(item, Change.change);
 
         put(&printer, " ");
         put_text(&printer, NULL, name);
@@ -329,9 +333,9 @@ enum err change_print_stat(
         put_text(&printer, NULL,
             text_format(&arena, "%*s | %5u ", (int)(name.size > width ? width : width - name.size),
                 "", totals.added + totals.removed));
-        if (tree_at(item, "renamedTo") != NULL) {
+        if (HAS(item, Change.renamedTo)) {
             put(&printer, "renamed");
-        } else if (text_is(change, "changed") || tree_at(item, "renamed") != NULL) {
+        } else if (text_is(change, "changed") || HAS(item, Change.renamed)) {
             put_bar(&printer, totals);
         } else {
             put_text(&printer, text_is(change, "created") ? GREEN : RED, change);

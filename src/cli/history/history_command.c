@@ -18,7 +18,7 @@
 #include "cli/output/pager_linux.h"
 #include "cli/output/shown_print.h"
 #include "history/releases/release.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/when.h"
 
 enum { ARENA_MAX = 1 << 30, PATH_MAX_SIZE = 64 << 10, LAST = 100 };
@@ -259,14 +259,14 @@ static enum err keep_page(
     struct history_printer writing = {.arguments = query_run->arguments, .tree.arena = scratch};
     struct tree tree = {.arena = &query_run->arena};
 
-    FOR_EACH (item, tree_at(page, "items")) {
+    FOR_EACH (item, GET_LIST(page, HistoryResult.items)) {
         struct doc kept = tree_shallow(&writing.tree, item);
 
         if (query_run->arguments->output == NULL && !query_run->arguments->patch &&
-            tree_at(item, "release") == NULL) {
+            !HAS(item, HistoryItem.release)) {
             tree_set(&writing.tree, &kept, "summary",
                 doc_string(history_command_summary(&writing, item)));
-            (void)doc_object_remove(&kept, bytes_of_string("fields"));
+            (void)doc_object_remove(&kept, KEY_BYTES(HistoryItem.fields));
         }
         tree.err = tree.err == ERR_OK ? doc_copy(&kept, tree.arena, &kept) : tree.err;
         tree_append(&tree, items, kept);
@@ -280,13 +280,14 @@ static enum err check_understood(struct query_run *query_run, const struct doc *
 {
     const struct query_question *question = &query_run->question;
 
-    if ((question->grep.size + question->selector.size > 0 && !tree_is_true(page, "filtered")) ||
-        (question->revision.size + question->range.size > 0 && tree_at(page, "range") == NULL)) {
+    if ((question->grep.size + question->selector.size > 0 &&
+            !GET_BOOL(page, HistoryResult.filtered)) ||
+        (question->revision.size + question->range.size > 0 && !HAS(page, HistoryResult.range))) {
         return error_set(&query_run->error, ERR_UNSUPPORTED,
             "the server is too old: show, revert, --grep, -l and --watch need version 0.8.0");
     }
-    if ((question->release.size > 0 && tree_at(page, "release") == NULL) ||
-        (question->released_by.size > 0 && !tree_is_true(page, "filtered"))) {
+    if ((question->release.size > 0 && !HAS(page, HistoryResult.release)) ||
+        (question->released_by.size > 0 && !GET_BOOL(page, HistoryResult.filtered))) {
         return error_set(&query_run->error, ERR_UNSUPPORTED,
             "the server is too old: releases need version 0.9.0");
     }
@@ -315,7 +316,7 @@ static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
             err = keep_page(query_run, &scratch, &page, &items);
         }
         if (err == ERR_OK) {
-            err = doc_object_set(&page, &scratch, bytes_of_string("items"), doc_null());
+            err = doc_object_set(&page, &scratch, KEY_BYTES(HistoryResult.items), doc_null());
         }
         if (err == ERR_OK) {
             err = doc_copy(&page, tree.arena, out_answer);
@@ -325,14 +326,14 @@ static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
         }
         if (question->range.size > 0) { /* All pages must cover the same range. */
             question->to = text_format(
-                tree.arena, "%lld", (long long)tree_int(tree_at(out_answer, "range"), "to"));
+                tree.arena, "%lld", (long long)GET_INT(out_answer, HistoryResult.range.to));
         }
         question->page =
-            items.count < limit ? tree_text(out_answer, "continue") : (struct bytes){0};
+            items.count < limit ? GET_TEXT(out_answer, HistoryResult.continue_) : (struct bytes){0};
         question->limit = text_format(tree.arena, "%llu", (unsigned long long)limit - items.count);
     }
     *question = first;
-    tree_set(&tree, out_answer, "items", items);
+    SET_FIELD(&tree, out_answer, HistoryResult.items, items);
     return tree.err;
 }
 
@@ -378,16 +379,16 @@ static enum err query_cluster(struct query_run *query_run, struct doc *out_answe
 static enum err find_patch(
     const struct doc *answer, const struct doc **out_patch, struct error *error)
 {
-    const struct doc *items = doc_get(answer, bytes_of_string("items"));
+    const struct doc *items = GET(answer, DiffResult.items);
 
     if (tree_count(items) != 1) {
         return error_set(error, ERR_INVALID,
             "%u objects differ, but a patch applies to one: give TYPE/NAME", tree_count(items));
     }
-    if (tree_is_true(&items->elements[0], "erased")) {
+    if (GET_BOOL(&items->elements[0], DiffItem.erased)) {
         return error_set(error, ERR_INVALID, "a version was erased, so a patch would be wrong");
     }
-    *out_patch = doc_get(&items->elements[0], bytes_of_string("patch"));
+    *out_patch = doc_get(&items->elements[0], KEY_BYTES(DiffItem.patch));
     return *out_patch != NULL
                ? ERR_OK
                : error_set(error, ERR_INVALID,
@@ -450,13 +451,14 @@ static enum err add_cluster_id(struct query_run *query_run, struct doc *answer)
     if (err != ERR_OK) {
         return err;
     }
-    tree_set(&tree, answer, "cluster", doc_string(GET_TEXT(&namespace, Namespace.metadata.uid)));
+    SET_FIELD(&tree, answer, DiffResult.cluster,
+        doc_string(GET_TEXT(&namespace, Namespace.metadata.uid)));
     return tree.err;
 }
 
 static enum err check_subject(const struct doc *answer, struct error *error)
 {
-    struct bytes problem = tree_text(answer, "unknown");
+    struct bytes problem = GET_TEXT(answer, HistoryResult.unknown);
 
     return problem.size == 0 ? ERR_OK : error_set(error, ERR_NOT_FOUND, "%.*s", TEXT_OF(problem));
 }
@@ -476,16 +478,17 @@ static enum err query_readable(struct query_run *query_run, bool is_live, struct
     enum err err = query_any(query_run, is_live, out_answer);
 
     if (err != ERR_OK || query_run->question.revision.size == 0 ||
-        query_run->question.namespace.size > 0 || !tree_is_true(out_answer, "restricted") ||
+        query_run->question.namespace.size > 0 || !GET_BOOL(out_answer, HistoryResult.restricted) ||
         history_command_count_unlisted(out_answer) == 0) {
         return err;
     }
     err = set_namespace(query_run, false);
     err = err == ERR_OK ? query_any(query_run, is_live, &narrow) : err;
     query_run->question.namespace = bytes_of(NULL, 0);
-    if (tree_count(tree_at(&narrow, "items")) > tree_count(tree_at(out_answer, "items"))) {
-        tree_set(&tree, out_answer, "items", *tree_at(&narrow, "items"));
-        tree_set(&tree, out_answer, "complete", doc_bool(tree_is_true(&narrow, "complete")));
+    if (GET_COUNT(&narrow, HistoryResult.items) > GET_COUNT(out_answer, HistoryResult.items)) {
+        SET_FIELD(&tree, out_answer, HistoryResult.items, *GET(&narrow, HistoryResult.items));
+        SET_FIELD(&tree, out_answer, HistoryResult.complete,
+            doc_bool(GET_BOOL(&narrow, HistoryResult.complete)));
     }
     return err != ERR_OK ? err : tree.err;
 }
@@ -499,7 +502,7 @@ static enum err run_query(
     enum err err = query_readable(query_run, is_live, &answer);
 
     if (err == ERR_OK && query_run->question.revision.size > 0 &&
-        tree_count(tree_at(&answer, "items")) == 0) {
+        GET_COUNT(&answer, HistoryResult.items) == 0) {
         query_run->question.all = bytes_of_string("true"); /* It may be a status update. */
         err = query_readable(query_run, is_live, &answer);
     }
@@ -510,7 +513,7 @@ static enum err run_query(
     if (err != ERR_OK) {
         return err;
     }
-    if (query_run->question.failing.size > 0 && !tree_is_true(&answer, "reported")) {
+    if (query_run->question.failing.size > 0 && !GET_BOOL(&answer, IncidentsResult.reported)) {
         return error_set(&query_run->error, ERR_NOT_FOUND,
             "--failing-since: the object did not exist then, you may not read it, or the server is "
             "too old");
@@ -528,7 +531,7 @@ static enum err run_query(
         history_command_print_notes(&query_run->question, &answer);
     }
     if (err == ERR_OK && query_run->question.revision.size > 0 &&
-        tree_count(tree_at(&answer, "items")) == 0) {
+        GET_COUNT(&answer, HistoryResult.items) == 0) {
         return error_set(&query_run->error, ERR_NOT_FOUND, "no change to show");
     }
     return err;

@@ -14,6 +14,7 @@
 #include "cli/import/import_source.h"
 #include "cli/output/shown_print.h"
 #include "cli/remote/remote.h"
+#include "schema/history/history_field.h"
 #include "security/pki.h"
 
 #define ARENA_MAX ((size_t)8 << 30)
@@ -95,7 +96,7 @@ static enum err send_items(
     if (err != ERR_OK) {
         return err;
     }
-    results = tree_at(&response, "items");
+    results = GET(&response, ImportResult.items);
     if (tree_count(results) != end - first || results->type != DOC_ARRAY) {
         return error_set(&importing->error, ERR_MALFORMED, "the response lacks results");
     }

@@ -8,7 +8,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "history/replay/authors/authorship.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "writer/import/import_writing.h"
 
 /* ROUNDS limits the depth of owner chains, and is the number of sort levels per phase. */
@@ -28,7 +28,7 @@ const struct doc *import_item_pod_spec(const struct import_item *item)
 
 bool import_item_is(const struct import_item *item, const char *outcome)
 {
-    return text_is(tree_text(&item->result, "outcome"), outcome);
+    return TEXT_IS(&item->result, ImportItem.outcome, outcome);
 }
 
 /* -- Lookups ----------------------------------------------------------------------------------- */
@@ -539,10 +539,10 @@ static void assume(struct import_plan *plan, uint32_t first, uint32_t end, struc
             }
         }
     }
-    tree_set(&plan->tree, request, "dryRun", doc_bool(true));
-    tree_set(&plan->tree, request, "context", context);
-    tree_set(&plan->tree, request, "assumed", assumed);
-    tree_set(&plan->tree, request, "namespaces", namespaces);
+    SET_FIELD(&plan->tree, request, ImportRequest.dryRun, doc_bool(true));
+    SET_FIELD(&plan->tree, request, ImportRequest.context, context);
+    SET_FIELD(&plan->tree, request, ImportRequest.assumed, assumed);
+    SET_FIELD(&plan->tree, request, ImportRequest.namespaces, namespaces);
 }
 
 uint32_t import_plan_request(
@@ -555,7 +555,7 @@ uint32_t import_plan_request(
     for (uint32_t i = first; i < end; i++) {
         tree_append(&plan->tree, &items, plan->order[i]->doc);
     }
-    tree_set(&plan->tree, out_request, "items", items);
+    SET_FIELD(&plan->tree, out_request, ImportRequest.items, items);
     if (is_dry_run) {
         assume(plan, first, end, out_request);
     }

@@ -3,7 +3,7 @@
 
 #include "agent/refused_field.h"
 #include "base/text.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "writer/import/import_writing.h"
 
 struct reporter {
@@ -194,7 +194,8 @@ static void report_kind(const struct reporter *reporter)
 static void report_item(const struct reporter *reporter)
 {
     const struct import_item *item = reporter->item;
-    const struct doc *pruned = tree_at(&item->result, "pruned"), *pod = import_item_pod_spec(item);
+    const struct doc *pruned = GET(&item->result, ImportItem.pruned),
+                     *pod = import_item_pod_spec(item);
     bool is_first = item->group == item || !import_writing_is_workload(item->kind);
 
     for (uint32_t i = 0; i < tree_count(pruned) && is_first; i++) {
@@ -205,15 +206,16 @@ static void report_item(const struct reporter *reporter)
     if (pod != NULL && is_first) {
         report_pod(reporter, pod);
     }
-    if (tree_at(&item->result, "warning") != NULL) {
-        add_line(reporter, &reporter->report->differences, tree_text(&item->result, "warning"));
+    if (HAS(&item->result, ImportItem.warning)) {
+        add_line(
+            reporter, &reporter->report->differences, GET_TEXT(&item->result, ImportItem.warning));
     }
     report_kind(reporter);
 }
 
 static void report_refusal(const struct reporter *reporter)
 {
-    struct bytes message = tree_text(&reporter->item->result, "message");
+    struct bytes message = GET_TEXT(&reporter->item->result, ImportItem.message);
     bool is_address = reporter->item->builtin == KIND_SERVICE && message.size > 0 &&
                       memmem(message.base, message.size, "range", strlen("range")) != NULL;
 
@@ -245,7 +247,7 @@ void import_report_make(struct import_plan *plan, struct import_report *out_repo
         if (item->is_chosen && item->left_out != NULL) {
             count(&plan->tree, &counts, bytes_of_string(item->left_out));
         } else if (import_item_is(item, IMPORT_SKIPPED)) {
-            count(&plan->tree, &counts, tree_text(&item->result, "message"));
+            count(&plan->tree, &counts, GET_TEXT(&item->result, ImportItem.message));
         } else if (import_item_is(item, IMPORT_REFUSED)) {
             report_refusal(&reporter);
         } else if (import_item_is(item, IMPORT_EXISTS)) {

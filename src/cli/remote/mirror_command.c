@@ -20,7 +20,7 @@
 #include "cli/output/text_table.h"
 #include "cli/remote/remote.h"
 #include "cli/server_command.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "security/pki.h"
 #include "server/data_dir.h"
 #include "server/mirror/mirror_host.h"
@@ -171,10 +171,11 @@ static void add_line(struct text_table *table, const char *label, struct bytes t
 
 static struct bytes describe_gap(const struct doc *gap, struct arena *arena)
 {
-    const struct doc *resources = tree_at(gap, "resources");
-    struct bytes to = tree_at(gap, "to") != NULL ? tree_text(gap, "to") : bytes_of_string("now");
-    struct bytes text = text_format(arena, "%.*s to %.*s: %.*s", TEXT_OF(tree_text(gap, "from")),
-        TEXT_OF(to), TEXT_OF(tree_text(gap, "reason")));
+    const struct doc *resources = GET(gap, MirrorGap.resources);
+    struct bytes to = HAS(gap, MirrorGap.to) ? GET_TEXT(gap, MirrorGap.to) : bytes_of_string("now");
+    struct bytes text =
+        text_format(arena, "%.*s to %.*s: %.*s", TEXT_OF(GET_TEXT(gap, MirrorGap.from)),
+            TEXT_OF(to), TEXT_OF(GET_TEXT(gap, MirrorGap.reason)));
 
     FOR_EACH (resource, resources) {
         text = text_format(arena, "%.*s%s%.*s%s", TEXT_OF(text),
@@ -186,17 +187,19 @@ static struct bytes describe_gap(const struct doc *gap, struct arena *arena)
 
 static struct bytes describe_problem(const struct doc *problem, struct arena *arena)
 {
-    struct bytes name = tree_text(problem, "name"), namespace = tree_text(problem, "namespace");
+    struct bytes name = GET_TEXT(problem, MirrorProblem.name),
+                 namespace = GET_TEXT(problem, MirrorProblem.namespace);
 
-    return text_format(arena, "%.*s%s%.*s%s%.*s: %.*s", TEXT_OF(tree_text(problem, "resource")),
-        name.size > 0 ? "/" : "", TEXT_OF(name), namespace.size > 0 ? " -n " : "",
-        TEXT_OF(namespace), TEXT_OF(tree_text(problem, "message")));
+    return text_format(arena, "%.*s%s%.*s%s%.*s: %.*s",
+        TEXT_OF(GET_TEXT(problem, MirrorProblem.resource)), name.size > 0 ? "/" : "", TEXT_OF(name),
+        namespace.size > 0 ? " -n " : "", TEXT_OF(namespace),
+        TEXT_OF(GET_TEXT(problem, MirrorProblem.message)));
 }
 
 static struct bytes describe_state(const struct doc *status, struct arena *arena)
 {
-    const struct bytes stale = tree_text(status, "staleSince"),
-                       rbac = tree_text(status, "rbacStaleSince");
+    const struct bytes stale = GET_TEXT(status, MirrorStatus.staleSince),
+                       rbac = GET_TEXT(status, MirrorStatus.rbacStaleSince);
 
     if (rbac.size > 0) {
         return text_format(arena, "%s since %.*s; RBAC grants no access to the mirror",
@@ -207,28 +210,30 @@ static struct bytes describe_state(const struct doc *status, struct arena *arena
     return stale.size > 0
                ? text_format(arena, "out of sync since %.*s", TEXT_OF(stale))
                : text_format(arena, "in sync%s, recording changes after %lld s",
-                     tree_count(tree_at(status, "refused")) > 0 ? " except for refused resources"
-                                                                : "",
-                     (long long)tree_int(status, "delaySeconds"));
+                     GET_COUNT(status, MirrorStatus.refused) > 0 ? " except for refused resources"
+                                                                 : "",
+                     (long long)GET_INT(status, MirrorStatus.delaySeconds));
 }
 
 static enum err write_status(const struct doc *status, struct arena *arena, struct buffer *out)
 {
     AUTO(text_table_deinit) struct text_table table = {0};
-    const struct doc *gaps = tree_at(status, "gaps"), *problems = tree_at(status, "problems");
-    const struct doc *events = tree_at(status, "auditEvents");
-    struct bytes exported = tree_text(status, "auditLogUntil");
+    const struct doc *gaps = GET(status, MirrorStatus.gaps),
+                     *problems = GET(status, MirrorStatus.problems);
+    const struct doc *events = GET(status, MirrorStatus.auditEvents);
+    struct bytes exported = GET_TEXT(status, MirrorStatus.auditLogUntil);
 
     text_table_init(&table);
-    add_line(&table, "Source:", tree_text(status, "server"));
+    add_line(&table, "Source:", GET_TEXT(status, MirrorStatus.server));
     add_line(&table, "State:", describe_state(status, arena));
-    if (tree_at(status, "currentUntil") != NULL) {
+    if (HAS(status, MirrorStatus.currentUntil)) {
         add_line(&table, "Current:",
-            text_format(arena, "confirmed up to %.*s", TEXT_OF(tree_text(status, "currentUntil"))));
+            text_format(arena, "confirmed up to %.*s",
+                TEXT_OF(GET_TEXT(status, MirrorStatus.currentUntil))));
     }
-    add_line(&table, "Since:", tree_text(status, "since"));
+    add_line(&table, "Since:", GET_TEXT(status, MirrorStatus.since));
     add_line(&table, "Authors:",
-        bytes_of_string(text_is(tree_text(status, "authors"), "audit") || exported.size > 0
+        bytes_of_string(TEXT_IS(status, MirrorStatus.authors, "audit") || exported.size > 0
                             ? "from audit events, else from field managers"
                             : "from field managers; no audit events have arrived"));
     if (exported.size > 0) {
@@ -238,13 +243,13 @@ static enum err write_status(const struct doc *status, struct arena *arena, stru
     if (events != NULL) {
         add_line(&table, "Audit:",
             text_format(arena, "webhook events: %lld unreadable, %lld without a matching change",
-                (long long)tree_int(events, "unreadable"),
-                (long long)tree_int(events, "unmatched")));
+                (long long)GET_INT(events, MirrorAuditCounts.unreadable),
+                (long long)GET_INT(events, MirrorAuditCounts.unmatched)));
     }
     add_line(&table, "Secrets:",
-        bytes_of_string(tree_is_true(status, "withoutSecrets") ? "not recorded"
-                        : tree_is_true(status, "secrets")      ? "with values"
-                                                               : "without values"));
+        bytes_of_string(GET_BOOL(status, MirrorStatus.withoutSecrets) ? "not recorded"
+                        : GET_BOOL(status, MirrorStatus.secrets)      ? "with values"
+                                                                      : "without values"));
     FOR_EACH (gap, gaps) {
         add_line(&table, "Gap:", describe_gap(gap, arena));
     }

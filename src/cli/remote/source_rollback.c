@@ -15,7 +15,7 @@
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/rollback.h"
 #include "schema/apply/field_ownership.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
 
@@ -49,11 +49,11 @@ static void source_deinit(struct source *source)
 static void print_line(FILE *file, const char *lead, const struct doc *change, struct bytes text)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-    struct bytes namespace = tree_text(change, "namespace");
+    struct bytes namespace = GET_TEXT(change, PlanChange.namespace);
 
     shown_text_print(file,
         text_format(&arena, "%s%.*s/%.*s%s%.*s: %.*s", lead,
-            TEXT_OF(plan_print_type(change, &arena)), TEXT_OF(tree_text(change, "name")),
+            TEXT_OF(plan_print_type(change, &arena)), TEXT_OF(GET_TEXT(change, PlanChange.name)),
             namespace.size > 0 ? " -n " : "", TEXT_OF(namespace), TEXT_OF(text)),
         false);
     (void)fputs("\n", file);
@@ -65,9 +65,9 @@ void source_rollback_warn(const struct doc *plan)
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
 
     (void)fflush(stdout);
-    FOR_EACH (change, tree_at(plan, "changes")) {
-        struct bytes tool = tree_text(tree_at(change, "source"), "managedBy");
-        struct bytes warning = tree_text(tree_at(change, "source"), "warning");
+    FOR_EACH (change, GET_LIST(plan, RollbackResult.changes)) {
+        struct bytes tool = GET_TEXT(change, PlanChange.source.managedBy);
+        struct bytes warning = GET_TEXT(change, PlanChange.source.warning);
 
         if (warning.size > 0) {
             print_line(stderr, "Warning: ", change, warning);
@@ -79,7 +79,7 @@ void source_rollback_warn(const struct doc *plan)
                     TEXT_OF(tool)));
         }
     }
-    if (tree_is_true(plan, "withoutSecrets")) {
+    if (GET_BOOL(plan, RollbackResult.withoutSecrets)) {
         (void)fputs(
             "Warning: this mirror does not record Secrets, so it cannot restore them\n", stderr);
     }
@@ -89,8 +89,9 @@ void source_rollback_warn(const struct doc *plan)
 
 static struct object_key key_of(const struct doc *change)
 {
-    return (struct object_key){tree_text(change, "group"), tree_text(change, "resource"),
-        tree_text(change, "namespace"), tree_text(change, "name")};
+    return (struct object_key){GET_TEXT(change, PlanChange.group),
+        GET_TEXT(change, PlanChange.resource), GET_TEXT(change, PlanChange.namespace),
+        GET_TEXT(change, PlanChange.name)};
 }
 
 static enum err request(struct source *source, struct api_ask ask, struct object_key key,
@@ -126,7 +127,7 @@ static enum err request_for(
     struct source *source, struct api_ask ask, const struct doc *change, struct doc *out_response)
 {
     return request(
-        source, ask, key_of(change), tree_text(tree_at(change, "source"), "version"), out_response);
+        source, ask, key_of(change), GET_TEXT(change, PlanChange.source.version), out_response);
 }
 
 static struct bytes uid_of(const struct doc *object)
@@ -168,7 +169,7 @@ static enum err check_cluster(struct source *source, const struct doc *uids, str
 /* Whether the live object still matches the plan, ignoring its status and unknown fields. */
 static bool is_as_planned(struct source *source, const struct doc *change, const struct doc *live)
 {
-    const struct doc *planned = tree_at(change, "source");
+    const struct doc *planned = GET(change, PlanChange.source);
     const struct object_key key = key_of(change);
     const struct schema_kind *kind = object_doc_kind(&key);
     struct doc known = *live, fields;
@@ -180,12 +181,12 @@ static bool is_as_planned(struct source *source, const struct doc *change, const
         return false;
     }
     fields = rollback_restorable_fields(&source->tree, kind, &known);
-    if (tree_is_true(planned, "withoutValues")) {
+    if (GET_BOOL(planned, SourceChange.withoutValues)) {
         doc_path_set(&source->tree, &fields, "data", NULL);
         doc_path_set(&source->tree, &fields, "metadata annotations", NULL);
     }
-    return bytes_are_equal(uid_of(live), tree_text(planned, "uid")) &&
-           doc_is_equal(&fields, tree_at(planned, "expected"));
+    return bytes_are_equal(uid_of(live), GET_TEXT(planned, SourceChange.uid)) &&
+           doc_is_equal(&fields, GET(planned, SourceChange.expected));
 }
 
 static struct doc replacement(struct tree *tree, const char *path, struct doc value)
@@ -216,7 +217,7 @@ static enum err patch_managers(
     struct tree *tree = &source->tree;
     const struct doc *current = GET(live, Object.metadata.managedFields);
     struct doc managers = field_ownership_hand_back(
-        tree, current, tree_at(change, "source.managers"), bytes_of_string(FIELD_MANAGER));
+        tree, current, GET(change, PlanChange.source.managers), bytes_of_string(FIELD_MANAGER));
     struct doc operations = doc_array(), response;
 
     if (tree->err == ERR_OK && (current == NULL || doc_is_equal(current, &managers))) {
@@ -237,7 +238,7 @@ static void restore_managers(struct source *source, const struct doc *change, st
 {
     enum err err;
 
-    if (source->is_dry_run || tree_at(change, "source.managers") == NULL) {
+    if (source->is_dry_run || !HAS(change, PlanChange.source.managers)) {
         return;
     }
     err = patch_managers(source, change, &written);
@@ -257,7 +258,7 @@ static void restore_managers(struct source *source, const struct doc *change, st
 
 static enum err patch(struct source *source, const struct doc *change, struct bytes revision)
 {
-    const struct doc *planned = tree_at(change, "source.patch");
+    const struct doc *planned = GET(change, PlanChange.source.patch);
     struct doc response = doc_null();
     enum err err;
 
@@ -290,7 +291,7 @@ static enum err delete_object(
 
 static bool is_deletion(const struct doc *change)
 {
-    return text_is(tree_text(change, "action"), "delete");
+    return TEXT_IS(change, PlanChange.action, "delete");
 }
 
 /* Patch or delete the live object if it still matches the plan. A rejected write is retried if the
@@ -340,7 +341,7 @@ static enum err merge_manifest(struct source *source, const struct doc *change)
 {
     const struct api_ask ask = {.method = "PATCH",
         .content_type = API_CLIENT_MERGE_PATCH,
-        .body = tree_at(change, "source.manifest")};
+        .body = GET(change, PlanChange.source.manifest)};
     struct doc response = doc_null();
     enum err err = request_for(source, ask, change, &response);
 
@@ -354,7 +355,7 @@ static enum err merge_manifest(struct source *source, const struct doc *change)
 static enum err post_manifest(
     struct source *source, const struct doc *change, struct doc *out_response)
 {
-    const struct api_ask ask = {.method = "POST", .body = tree_at(change, "source.manifest")};
+    const struct api_ask ask = {.method = "POST", .body = GET(change, PlanChange.source.manifest)};
     unsigned polls_left = source->has_new_parent && !source->is_dry_run ? POLLS_MAX : 0;
     enum err err;
 
@@ -396,7 +397,7 @@ static enum err create(struct source *source, const struct doc *change, const ch
 
 static enum err apply_change(struct source *source, const struct doc *change)
 {
-    struct bytes obstacle = tree_text(tree_at(change, "source"), "obstacle");
+    struct bytes obstacle = GET_TEXT(change, PlanChange.source.obstacle);
     const char *outcome = is_deletion(change) ? "deleted" : "updated";
     enum err err = ERR_OK;
 
@@ -406,9 +407,9 @@ static enum err apply_change(struct source *source, const struct doc *change)
     }
     arena_reset(&source->arena);
     tree_init(&source->tree, &source->arena);
-    if (tree_is_true(tree_at(change, "source"), "skip")) {
+    if (GET_BOOL(change, PlanChange.source.skip)) {
         outcome = "skipped";
-    } else if (tree_at(change, "source.manifest") != NULL) {
+    } else if (HAS(change, PlanChange.source.manifest)) {
         err = create(source, change, &outcome);
     } else {
         err = modify(source, change);
@@ -449,7 +450,8 @@ static enum err check_plan(struct source *source, const struct arguments *argume
         .may_write = true};
     enum err err;
 
-    if (tree_int(plan, "dataLoss") > 0 && !arguments->delete_data && !arguments->dry_run) {
+    if (GET_INT(plan, RollbackResult.dataLoss) > 0 && !arguments->delete_data &&
+        !arguments->dry_run) {
         return error_set(
             error, ERR_INVALID, "the plan would destroy data; to confirm, use --delete-data");
     }
@@ -461,15 +463,15 @@ static enum err check_plan(struct source *source, const struct arguments *argume
     if (err != ERR_OK) {
         return err;
     }
-    err = check_cluster(source, tree_at(plan, "namespaceUids"), error);
-    return err == ERR_OK ? check_changes(source, tree_at(plan, "changes"), error) : err;
+    err = check_cluster(source, GET(plan, RollbackResult.namespaceUids), error);
+    return err == ERR_OK ? check_changes(source, GET(plan, RollbackResult.changes), error) : err;
 }
 
 enum err source_rollback_apply(
     const struct arguments *arguments, const struct doc *plan, struct error *error)
 {
     AUTO(source_deinit) struct source source = {.arena.size_max = ARENA_MAX, .is_dry_run = true};
-    const struct doc *changes = tree_at(plan, "changes");
+    const struct doc *changes = GET(plan, RollbackResult.changes);
 
     if (tree_count(changes) == 0) {
         printf("Nothing to roll back.\n");
@@ -490,7 +492,7 @@ enum err source_rollback_apply(
             return error_set(error, ERR_INVALID,
                 "stopped after %u of %u changes, which remain in effect; to continue, repeat the "
                 "command with --to %lld",
-                i, changes->count, (long long)tree_int(plan, "to"));
+                i, changes->count, (long long)GET_INT(plan, RollbackResult.to));
         }
     }
     return ERR_OK;

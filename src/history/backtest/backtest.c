@@ -7,7 +7,7 @@
 #include "history/replay/entries/command_body.h"
 #include "history/replay/entries/redacted.h"
 #include "history/replay/replay.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
 #include "schema/schema_validate.h"
@@ -54,15 +54,18 @@ static void report(struct run_state *state, enum outcome outcome, struct bytes m
     if (state->items.count >= state->backtest->count_max) {
         return;
     }
-    tree_set(tree, &item, "who", query_author(state->history_query, tree, request->change));
-    tree_set(tree, &item, "object", query_object(state->history_query, tree, request->change->key));
-    tree_set(tree, &item, "operation", doc_text(operations[request->request.operation]));
+    SET_FIELD(tree, &item, BacktestFinding.who,
+        query_author(state->history_query, tree, request->change));
+    SET_FIELD(tree, &item, BacktestFinding.object,
+        query_object(state->history_query, tree, request->change->key));
+    SET_FIELD(
+        tree, &item, BacktestFinding.operation, doc_text(operations[request->request.operation]));
     if (request->request.subresource != NULL) {
-        tree_set(tree, &item, "subresource",
+        SET_FIELD(tree, &item, BacktestFinding.subresource,
             tree_copy_text(tree, bytes_of_string(request->request.subresource->name)));
     }
-    tree_set(tree, &item, "outcome", doc_text(outcomes[outcome]));
-    tree_set(tree, &item, "message", tree_copy_text(tree, message));
+    SET_FIELD(tree, &item, BacktestFinding.outcome, doc_text(outcomes[outcome]));
+    SET_FIELD(tree, &item, BacktestFinding.message, tree_copy_text(tree, message));
     tree_append(tree, &state->items, item);
 }
 
@@ -324,11 +327,11 @@ static struct doc summarize(struct run_state *state)
     for (size_t i = 0; i < OUTCOMES; i++) {
         tree_set(tree, &counts, outcomes[i], doc_uint(state->counts[i]));
     }
-    tree_set(tree, &answer, "from", doc_uint(state->backtest->from.revision));
-    tree_set(tree, &answer, "checked", doc_uint(state->checked));
-    tree_set(tree, &answer, "skippedSecrets", doc_uint(state->skipped_secrets));
-    tree_set(tree, &answer, "counts", counts);
-    tree_set(tree, &answer, "items", state->items);
+    SET_FIELD(tree, &answer, BacktestResult.from, doc_uint(state->backtest->from.revision));
+    SET_FIELD(tree, &answer, BacktestResult.checked, doc_uint(state->checked));
+    SET_FIELD(tree, &answer, BacktestResult.skippedSecrets, doc_uint(state->skipped_secrets));
+    SET_FIELD(tree, &answer, BacktestResult.counts, counts);
+    SET_FIELD(tree, &answer, BacktestResult.items, state->items);
     return answer;
 }
 

@@ -6,6 +6,7 @@
 #include "base/text_match.h"
 #include "history/breakage/breakage_usage.h"
 #include "history/breakage/breakage_verdict.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 
 enum { ARENA_MAX = 256 << 20 };
@@ -335,7 +336,7 @@ struct breakage *breakage_create(const struct breakage_request *request)
         .scratch.size_max = ARENA_MAX};
     init_maps(breakage);
     breakage->lacks_secrets = mirror_read(request->after, &breakage->scratch, &status) == ERR_OK &&
-                              tree_is_true(&status, "withoutSecrets");
+                              GET_BOOL(&status, MirrorStatus.withoutSecrets);
     if (request->changed != NULL) {
         read_changes(breakage);
     } else {

@@ -3,7 +3,7 @@
 
 #include "base/text.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "schema/schema.h"
 #include "state/object_key.h"
 
@@ -52,8 +52,8 @@ static void describe(const struct breakage_access *access, const char *where,
     struct doc omission = doc_object();
 
     if (denied.size > 0) {
-        tree_set(access->tree, &omission, "reason", doc_text("permissions"));
-        tree_set(access->tree, &omission, "message",
+        SET_FIELD(access->tree, &omission, Omission.reason, doc_text("permissions"));
+        SET_FIELD(access->tree, &omission, Omission.message,
             tree_format(access->tree, "not checked %s%.*s, because you may not read them all: %.*s",
                 where, TEXT_OF(namespace), TEXT_OF(denied)));
         tree_append(access->tree, omitted, omission);
@@ -84,7 +84,7 @@ bool breakage_access_needs(struct bytes resource)
 void breakage_access_describe(
     const struct breakage_access *access, const struct doc *namespaces, struct doc *answer)
 {
-    const struct doc *earlier = tree_at(answer, "notChecked");
+    const struct doc *earlier = GET(answer, Plan.notChecked);
     struct doc omitted = earlier != NULL ? tree_shallow(access->tree, earlier) : doc_array();
 
     FOR_EACH (namespace, namespaces) {
@@ -93,6 +93,6 @@ void breakage_access_describe(
     describe(access, namespaces->count > 0 ? "in the rest of the cluster" : "in the cluster",
         bytes_of(NULL, 0), &omitted);
     if (omitted.count > 0) {
-        tree_set(access->tree, answer, "notChecked", omitted);
+        SET_FIELD(access->tree, answer, Plan.notChecked, omitted);
     }
 }

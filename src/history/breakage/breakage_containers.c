@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "history/breakage/breakage_verdict.h"
 #include "schema/groups/metrics/measurement.h"
+#include "schema/history/history_field.h"
 #include "state/footprint.h"
 #include "state/object_figures.h"
 #include "state/view_owner.h"
@@ -156,17 +157,17 @@ static void list_image(struct breakage_state *state, const struct breakage_workl
         breakage_peek(state, workload->object, "metadata", "annotations");
     struct doc item = doc_object(), object = doc_object();
 
-    tree_set_some(tree, &object, "group", key.group);
-    tree_set(tree, &object, "resource", doc_string(key.resource));
-    tree_set(tree, &object, "kind", doc_text(builtin_kind(workload->kind)->singular));
-    tree_set(tree, &object, "namespace", doc_string(key.namespace));
-    tree_set(tree, &object, "name", doc_string(key.name));
-    tree_set(tree, &item, "object", object);
-    tree_set(tree, &item, "container", doc_string(GET_TEXT(container, Container.name)));
-    tree_set(tree, &item, "image", doc_string(GET_TEXT(container, Container.image)));
-    tree_set(tree, &item, "architectures", *architectures);
-    tree_set(tree, &item, "runAsNonRoot", doc_bool(needs_non_root(workload, container)));
-    tree_set_some(tree, &item, "accept",
+    SET_TEXT(tree, &object, PlanObject.group, key.group);
+    SET_FIELD(tree, &object, PlanObject.resource, doc_string(key.resource));
+    SET_FIELD(tree, &object, PlanObject.kind, doc_text(builtin_kind(workload->kind)->singular));
+    SET_FIELD(tree, &object, PlanObject.namespace, doc_string(key.namespace));
+    SET_FIELD(tree, &object, PlanObject.name, doc_string(key.name));
+    SET_FIELD(tree, &item, PlanImage.object, object);
+    SET_FIELD(tree, &item, PlanImage.container, doc_string(GET_TEXT(container, Container.name)));
+    SET_FIELD(tree, &item, PlanImage.image, doc_string(GET_TEXT(container, Container.image)));
+    SET_FIELD(tree, &item, PlanImage.architectures, *architectures);
+    SET_FIELD(tree, &item, PlanImage.runAsNonRoot, doc_bool(needs_non_root(workload, container)));
+    SET_TEXT(tree, &item, PlanImage.accept,
         breakage_keep(state->breakage, tree_text(&annotations, BREAKAGE_ACCEPT_ANNOTATION)));
     tree_append(tree, &state->breakage->images, item);
 }

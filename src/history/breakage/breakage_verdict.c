@@ -2,6 +2,7 @@
 #include "history/breakage/breakage_verdict.h"
 
 #include "base/text.h"
+#include "schema/history/history_field.h"
 
 struct bytes breakage_verdict_accepted(struct bytes lines, struct bytes id)
 {
@@ -20,33 +21,32 @@ struct bytes breakage_verdict_accepted(struct bytes lines, struct bytes id)
 void breakage_verdict_add(
     struct tree *tree, const struct breakage_finding *finding, struct doc item, struct doc *answer)
 {
-    const char *name = finding->is_uncertain ? "uncertain" : "breakage";
+    field_id field = finding->is_uncertain ? FIELD(Plan.uncertain) : FIELD(Plan.breakage);
     struct doc list;
 
-    tree_set(tree, &item, "check", doc_text(finding->check));
-    tree_set(tree, &item, "id", doc_string(finding->id));
-    tree_set(tree, &item, "when", doc_text(finding->is_latent ? "restart" : "now"));
-    tree_set(tree, &item, "why", doc_string(finding->why));
+    SET_FIELD(tree, &item, BreakageFinding.check, doc_text(finding->check));
+    SET_FIELD(tree, &item, BreakageFinding.id, doc_string(finding->id));
+    SET_FIELD(tree, &item, BreakageFinding.when, doc_text(finding->is_latent ? "restart" : "now"));
+    SET_FIELD(tree, &item, BreakageFinding.why, doc_string(finding->why));
     if (finding->accepted.size > 0) {
-        name = "accepted";
-        tree_set(tree, &item, "reason", doc_string(finding->accepted));
+        field = FIELD(Plan.accepted);
+        SET_FIELD(tree, &item, BreakageFinding.reason, doc_string(finding->accepted));
     }
-    list = tree_count(tree_at(answer, name)) > 0 ? *tree_at(answer, name) : doc_array();
+    list = tree_count(field_get(answer, field)) > 0 ? *field_get(answer, field) : doc_array();
     tree_append(tree, &list, item);
-    tree_set(tree, answer, name, list);
+    field_put(tree, answer, field, list);
 }
 
 void breakage_verdict_set(struct tree *tree, struct doc *answer)
 {
     const char *verdict = "fine";
 
-    if (tree_count(tree_at(answer, "breakage")) > 0 ||
-        (tree_int(answer, "dataLoss") > 0 && !tree_is_true(answer, "deleteData"))) {
+    if (GET_COUNT(answer, Plan.breakage) > 0 ||
+        (GET_INT(answer, Plan.dataLoss) > 0 && !GET_BOOL(answer, Plan.deleteData))) {
         verdict = "breaks";
-    } else if (tree_count(tree_at(answer, "uncertain")) > 0 ||
-               tree_count(tree_at(answer, "notChecked")) > 0 || tree_int(answer, "refused") > 0 ||
-               tree_is_true(answer, "incomplete")) {
+    } else if (GET_COUNT(answer, Plan.uncertain) > 0 || GET_COUNT(answer, Plan.notChecked) > 0 ||
+               GET_INT(answer, Plan.refused) > 0 || GET_BOOL(answer, Plan.incomplete)) {
         verdict = "uncertain";
     }
-    tree_set(tree, answer, "verdict", doc_text(verdict));
+    SET_FIELD(tree, answer, Plan.verdict, doc_text(verdict));
 }

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "schema/history/history_field.h"
 
 /* Resolve a time or revision; an empty text means now. For a time, the result has the requested
  * time rather than that of the entry. */
@@ -115,8 +116,8 @@ static struct doc describe_point(struct tree *tree, const struct past_point *poi
 {
     struct doc doc = doc_object();
 
-    tree_set(tree, &doc, "revision", doc_uint(point->revision));
-    tree_set(tree, &doc, "time", compliance_time(tree, point->time_ms));
+    SET_FIELD(tree, &doc, HistoryPoint.revision, doc_uint(point->revision));
+    SET_FIELD(tree, &doc, HistoryPoint.time, compliance_time(tree, point->time_ms));
     return doc;
 }
 
@@ -165,13 +166,13 @@ enum err compliance_run(const struct query_question *question,
         return err;
     }
     *out_result = doc_object();
-    tree_set(tree, out_result, "from", describe_point(tree, &compliance.from));
-    tree_set(tree, out_result, "to", describe_point(tree, &compliance.to));
-    tree_set(tree, out_result, "truncated", doc_bool(is_truncated));
-    tree_set(tree, out_result, "omitted", compliance.omitted);
-    tree_set(tree, out_result, "items", compliance.items);
+    SET_FIELD(tree, out_result, ChangesReport.from, describe_point(tree, &compliance.from));
+    SET_FIELD(tree, out_result, ChangesReport.to, describe_point(tree, &compliance.to));
+    SET_FIELD(tree, out_result, ChangesReport.truncated, doc_bool(is_truncated));
+    SET_FIELD(tree, out_result, ChangesReport.omitted, compliance.omitted);
+    SET_FIELD(tree, out_result, ChangesReport.items, compliance.items);
     if (question->released_by.size > 0) {
-        tree_set(tree, out_result, "filtered", doc_bool(true));
+        SET_FIELD(tree, out_result, ChangesReport.filtered, doc_bool(true));
     }
     return tree->err;
 }

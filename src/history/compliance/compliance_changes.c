@@ -9,7 +9,7 @@
 #include "history/query/query_releases.h"
 #include "history/replay/authors/impersonation.h"
 #include "history/replay/entries/redacted.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 
 #define GROUP_PREFIX "group:"
@@ -232,7 +232,7 @@ static enum err on_change(void *data, const struct past_change *change)
     }
     /* Compared with a purged version, every field would seem to be removed. */
     if (change->after != NULL && redacted_is_bare(change->after)) {
-        (void)doc_object_remove(&item, bytes_of_string("fields"));
+        (void)doc_object_remove(&item, KEY_BYTES(Change.fields));
     }
     tree_append(&compliance->tree, &compliance->items, item);
     return compliance->tree.err;

@@ -13,7 +13,7 @@
 #include "history/query/query_deletion.h"
 #include "schema/builtin.h"
 #include "schema/cluster_role.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -223,9 +223,9 @@ static struct doc reference(
 {
     struct doc doc = doc_object();
 
-    tree_set_some(work, &doc, "kind", kind);
-    tree_set_some(work, &doc, "namespace", namespace);
-    tree_set_some(work, &doc, "name", name);
+    SET_TEXT(work, &doc, RBACName.kind, kind);
+    SET_TEXT(work, &doc, RBACName.namespace, namespace);
+    SET_TEXT(work, &doc, RBACName.name, name);
     return doc;
 }
 
@@ -270,7 +270,7 @@ static enum err record_grant(struct search *search, struct list *grants, const s
     }
     kept = keep(tree, item);
     if (search->who.type != DOC_NULL) {
-        tree_set(tree, &kept, "start", keep(tree, &search->who));
+        SET_FIELD(tree, &kept, Grant.start, keep(tree, &search->who));
     }
     tree_append(tree, &compliance->items, kept);
     identity = tree_copy_text(tree, buffer_bytes(&json));
@@ -320,17 +320,17 @@ static enum err evaluate_binding(struct search *search, int kind, struct object 
     }
     doc = decode(&work, kind, binding);
     subjects = GET(&doc, RoleBinding.subjects);
-    tree_set(&work, &item, "binding",
+    SET_FIELD(&work, &item, Grant.binding,
         reference(
             &work, bytes_of_string(builtin_kind(kinds[kind])->kind), key.namespace, key.name));
-    tree_set(&work, &item, "role",
+    SET_FIELD(&work, &item, Grant.role,
         reference(&work, object_peek_text(binding, "roleRef", "kind"), bytes_of(NULL, 0),
             object_peek_text(binding, "roleRef", "name")));
     if (allowed.type == DOC_ARRAY) {
-        tree_set(&work, &item, "resourceNames", allowed);
+        SET_FIELD(&work, &item, Grant.resourceNames, allowed);
     }
     FOR_EACH (subject, subjects) {
-        tree_set(&work, &item, "subject", describe_subject(&work, subject, key.namespace));
+        SET_FIELD(&work, &item, Grant.subject, describe_subject(&work, subject, key.namespace));
         if (work.err == ERR_OK) {
             work.err = record_grant(search, grants, &item);
         }
@@ -348,7 +348,7 @@ static void end_unseen(struct search *search, struct list *grants)
         link = link->next;
         CHECK(grant->item < compliance->items.count);
         if (!grant->is_seen) {
-            tree_set(&compliance->tree, &compliance->items.elements[grant->item], "end",
+            SET_FIELD(&compliance->tree, &compliance->items.elements[grant->item], Grant.end,
                 keep(&compliance->tree, &search->who));
             (void)map_remove(&search->grants, grant->identity);
             list_remove(&grant->link);
@@ -438,9 +438,9 @@ static struct doc author_of(
 {
     struct doc who = query_deletion_author(search->compliance->query, work, change);
 
-    tree_set(work, &who, "revision", doc_uint(change->revision));
-    tree_set(work, &who, "entry", doc_uint(change->index));
-    tree_set(work, &who, "time", compliance_time(work, change->header->time_ms));
+    SET_FIELD(work, &who, Author.revision, doc_uint(change->revision));
+    SET_FIELD(work, &who, Author.entry, doc_uint(change->index));
+    SET_FIELD(work, &who, Author.time, compliance_time(work, change->header->time_ms));
     return who;
 }
 
@@ -526,7 +526,7 @@ enum err compliance_find_grants(struct compliance *compliance, struct error *err
     if (err != ERR_OK) {
         return err;
     }
-    tree_set(tree, &masters, "subject",
+    SET_FIELD(tree, &masters, Grant.subject,
         reference(tree, bytes_of_string("Group"), bytes_of(NULL, 0),
             bytes_of_string(RBAC_SYSTEM_MASTERS)));
     tree_append(tree, &compliance->items, masters);

@@ -6,7 +6,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_doc.h"
 
 struct search {
@@ -144,18 +144,19 @@ static struct doc *add_item(
         return NULL;
     }
     *item = doc_object();
-    set_text(tree, item, "namespace", GET_TEXT(pod, Pod.metadata.namespace));
-    set_text(tree, item, "pod", GET_TEXT(pod, Pod.metadata.name));
-    set_text(tree, item, "container", GET_TEXT(status, ContainerStatus.name));
-    set_text(tree, item, "node", GET_TEXT(pod, Pod.spec.nodeName));
+    set_text(tree, item, KEY_OF(ImageRun.namespace), GET_TEXT(pod, Pod.metadata.namespace));
+    set_text(tree, item, KEY_OF(ImageRun.pod), GET_TEXT(pod, Pod.metadata.name));
+    set_text(tree, item, KEY_OF(ImageRun.container), GET_TEXT(status, ContainerStatus.name));
+    set_text(tree, item, KEY_OF(ImageRun.node), GET_TEXT(pod, Pod.spec.nodeName));
     if (owner != NULL) {
-        tree_set(tree, item, "owner",
+        SET_FIELD(tree, item, ImageRun.owner,
             tree_format(tree, "%.*s/%.*s", TEXT_OF(GET_TEXT(owner, OwnerReference.kind)),
                 TEXT_OF(GET_TEXT(owner, OwnerReference.name))));
     }
-    set_text(tree, item, "image", GET_TEXT(status, ContainerStatus.image));
-    set_text(tree, item, "imageID", GET_TEXT(status, ContainerStatus.imageID));
-    set_text(tree, item, "start", GET_TEXT(latest_run(status), ContainerStateRunning.startedAt));
+    set_text(tree, item, KEY_OF(ImageRun.image), GET_TEXT(status, ContainerStatus.image));
+    set_text(tree, item, KEY_OF(ImageRun.imageID), GET_TEXT(status, ContainerStatus.imageID));
+    set_text(tree, item, KEY_OF(ImageRun.start),
+        GET_TEXT(latest_run(status), ContainerStateRunning.startedAt));
     return item;
 }
 
@@ -177,7 +178,8 @@ static void record_containers(struct search *search, const struct doc *pod, cons
             item = add_item(search, key, pod, status);
         }
         if (run != NULL && item != NULL) {
-            set_text(&search->compliance->tree, item, "end", finished.size > 0 ? finished : end);
+            set_text(&search->compliance->tree, item, KEY_OF(ImageRun.end),
+                finished.size > 0 ? finished : end);
         }
     }
 }
@@ -247,7 +249,7 @@ static void collect(struct search *search)
     void *item;
 
     while (compliance->tree.err == ERR_OK && map_next(&search->items, &cursor, &key, &item)) {
-        const struct bytes end = tree_text(item, "end");
+        const struct bytes end = GET_TEXT(item, ImageRun.end);
 
         if (end.size == 0 || bytes_compare(end, doc_bytes(&from)) >= 0) {
             tree_append(&compliance->tree, &compliance->items, *(struct doc *)item);

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "history/replay/entries/redacted.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
@@ -15,8 +15,8 @@ void compliance_omit(struct compliance *compliance, const char *reason, struct d
 {
     struct doc omission = doc_object();
 
-    tree_set(&compliance->tree, &omission, "reason", doc_text(reason));
-    tree_set(&compliance->tree, &omission, "message", message);
+    SET_FIELD(&compliance->tree, &omission, Omission.reason, doc_text(reason));
+    SET_FIELD(&compliance->tree, &omission, Omission.message, message);
     tree_append(&compliance->tree, &compliance->omitted, omission);
 }
 
@@ -198,10 +198,10 @@ enum err compliance_describe_access(const struct history_query *history_query,
             &compliance, "permissions", tree_format(&compliance.tree, "%s", error.text));
     }
     if (compliance.is_restricted) {
-        tree_set(&compliance.tree, answer, "restricted", doc_bool(true));
+        SET_FIELD(&compliance.tree, answer, RangeResult.restricted, doc_bool(true));
     }
     if (compliance.omitted.count > 0) {
-        tree_set(&compliance.tree, answer, "omitted", compliance.omitted);
+        SET_FIELD(&compliance.tree, answer, RangeResult.omitted, compliance.omitted);
     }
     return compliance.tree.err;
 }
@@ -225,14 +225,14 @@ static bool reads(struct compliance *compliance, struct bytes resource)
 
 static bool affects(struct compliance *compliance, const struct doc *gap)
 {
-    const struct doc *resources = tree_at(gap, "resources");
-    const uint64_t to_ms = mirror_time_ms(gap, "to");
+    const struct doc *resources = GET(gap, MirrorGap.resources);
+    const uint64_t to_ms = mirror_time_ms(gap, KEY_OF(MirrorGap.to));
     bool is_read = resources == NULL;
 
     FOR_EACH (resource, resources) {
         is_read = is_read || reads(compliance, doc_bytes(resource));
     }
-    return is_read && mirror_time_ms(gap, "from") <= compliance->to.time_ms &&
+    return is_read && mirror_time_ms(gap, KEY_OF(MirrorGap.from)) <= compliance->to.time_ms &&
            (to_ms == 0 || to_ms > compliance->from.time_ms);
 }
 
@@ -242,14 +242,14 @@ static void describe_gaps(struct compliance *compliance, const struct doc *gaps)
     uint32_t count = 0;
 
     FOR_EACH (gap, gaps) {
-        const struct bytes to = tree_text(gap, "to");
+        const struct bytes to = GET_TEXT(gap, MirrorGap.to);
 
         if (affects(compliance, gap) && ++count <= GAPS_SHOWN) {
             compliance_omit(compliance, "mirror",
                 tree_format(tree, "the mirror may have missed changes from %.*s to %.*s: %.*s",
-                    TEXT_OF(tree_text(gap, "from")),
+                    TEXT_OF(GET_TEXT(gap, MirrorGap.from)),
                     TEXT_OF(to.size > 0 ? to : bytes_of_string("now")),
-                    TEXT_OF(tree_text(gap, "reason"))));
+                    TEXT_OF(GET_TEXT(gap, MirrorGap.reason))));
         }
     }
     if (count > GAPS_SHOWN) {
@@ -260,24 +260,26 @@ static void describe_gaps(struct compliance *compliance, const struct doc *gaps)
 
 static void describe_mirror(struct compliance *compliance, const struct doc *status)
 {
-    const struct doc *problems = tree_at(status, "problems"), *refused = tree_at(status, "refused");
+    const struct doc *problems = GET(status, MirrorStatus.problems),
+                     *refused = GET(status, MirrorStatus.refused);
     struct compliance_names names = {0};
     struct tree *tree = &compliance->tree;
 
-    describe_gaps(compliance, tree_at(status, "gaps"));
+    describe_gaps(compliance, GET(status, MirrorStatus.gaps));
     for (uint32_t i = 0; i < tree_count(refused) && refused->type == DOC_OBJECT; i++) {
         if (reads(compliance, doc_key(&refused->members[i]))) {
             add_name(tree, &names, doc_key(&refused->members[i]));
         }
     }
     FOR_EACH (problem, problems) {
-        const struct bytes resource = tree_text(problem, "resource");
+        const struct bytes resource = GET_TEXT(problem, MirrorProblem.resource);
 
         if (!text_is(resource, "audit") && reads(compliance, resource)) {
             add_name(tree, &names, resource);
         }
     }
-    if (tree_is_true(status, "withoutSecrets") && reads(compliance, bytes_of_string("secrets"))) {
+    if (GET_BOOL(status, MirrorStatus.withoutSecrets) &&
+        reads(compliance, bytes_of_string("secrets"))) {
         add_name(tree, &names, bytes_of_string("secrets"));
     }
     if (tree_count(&names.shown) > 0) {

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "history/replay/entries/access_record.h"
 #include "history/replay/index/log_index_store.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 
 /* A watch lasts at most this long, unless its client asks for more. */
@@ -48,13 +49,13 @@ static enum err add_item(
     if (compliance->items.count >= COMPLIANCE_ROWS_MAX) {
         return ERR_TOO_MANY;
     }
-    tree_set(tree, &item, "request", tree_copy_text(tree, request_of(record)));
-    tree_set(tree, &item, "namespace", pattern_of(tree, tree_text(record, "namespace")));
-    tree_set(tree, &item, "name", pattern_of(tree, tree_text(record, "name")));
+    SET_FIELD(tree, &item, SecretRead.request, tree_copy_text(tree, request_of(record)));
+    SET_FIELD(tree, &item, SecretRead.namespace, pattern_of(tree, tree_text(record, "namespace")));
+    SET_FIELD(tree, &item, SecretRead.name, pattern_of(tree, tree_text(record, "name")));
     if (tree_int(record, "count") > 0) {
-        tree_set(tree, &item, "count", doc_int(tree_int(record, "count")));
+        SET_FIELD(tree, &item, SecretRead.count, doc_int(tree_int(record, "count")));
     }
-    tree_set(tree, &item, "who", query_author(compliance->query, tree, change));
+    SET_FIELD(tree, &item, SecretRead.who, query_author(compliance->query, tree, change));
     tree_append(tree, &compliance->items, item);
     return tree->err;
 }

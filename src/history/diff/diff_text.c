@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "base/yaml_scalar.h"
 #include "history/diff/field_hunks.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum { CONTEXT_SIZE = 24 /* Bytes around the difference between two long lines. */ };
 
@@ -293,7 +293,7 @@ static struct doc value_doc(
     if (!field->is_hidden) {
         return *value;
     }
-    tree_set(tree, &hidden, "bytes", *value);
+    SET_FIELD(tree, &hidden, SecretSize.bytes, *value);
     return hidden;
 }
 
@@ -304,15 +304,17 @@ struct doc diff_doc(struct tree *tree, const struct diff *diff)
     for (uint32_t i = 0; i < diff->count; i++) {
         const struct diff_field *field = &diff->fields[i];
         struct doc result = doc_object();
-        tree_set(tree, &result, "path", doc_string(field->path));
+        SET_FIELD(tree, &result, FieldChange.path, doc_string(field->path));
         if (field->before != NULL) {
-            tree_set(tree, &result, "before", value_doc(tree, field, field->before));
+            SET_FIELD(tree, &result, FieldChange.before, value_doc(tree, field, field->before));
         }
         if (field->after != NULL) {
-            tree_set(tree, &result, "after", value_doc(tree, field, field->after));
+            SET_FIELD(tree, &result, FieldChange.after, value_doc(tree, field, field->after));
         }
         if (field->is_order || field->is_hidden) {
-            tree_set(tree, &result, field->is_order ? "order" : "secret", doc_bool(true));
+            tree_set(tree, &result,
+                field->is_order ? KEY_OF(FieldChange.order) : KEY_OF(FieldChange.secret),
+                doc_bool(true));
         }
         tree_append(tree, &fields, result);
     }
@@ -324,18 +326,18 @@ static const struct doc *read_value(
     const struct doc *field, const char *name, const struct diff_field *result)
 {
     const struct doc *value = doc_get(field, bytes_of_string(name));
-    const struct doc *size = doc_get(value, bytes_of_string("bytes"));
+    const struct doc *size = GET(value, SecretSize.bytes);
 
     return !result->is_hidden ? value : size != NULL && size->type == DOC_INT ? size : NULL;
 }
 
 bool diff_read_field(const struct doc *item, struct diff_field *out_field)
 {
-    *out_field = (struct diff_field){.path = tree_text(item, "path"),
-        .is_hidden = tree_is_true(item, "secret"),
-        .is_order = tree_is_true(item, "order")};
-    out_field->before = read_value(item, "before", out_field);
-    out_field->after = read_value(item, "after", out_field);
+    *out_field = (struct diff_field){.path = GET_TEXT(item, FieldChange.path),
+        .is_hidden = GET_BOOL(item, FieldChange.secret),
+        .is_order = GET_BOOL(item, FieldChange.order)};
+    out_field->before = read_value(item, KEY_OF(FieldChange.before), out_field);
+    out_field->after = read_value(item, KEY_OF(FieldChange.after), out_field);
     return out_field->path.size > 0 && (out_field->before != NULL || out_field->after != NULL);
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "schema/history/history_field.h"
 
 enum { JSON_MAX = 74 /* Bytes of a list or object that fit on one indented line. */ };
 
@@ -83,14 +84,14 @@ static struct doc describe_hunk(
     struct doc result = doc_object();
 
     tree->err = line_diff_write_hunk(&hunks->diff, hunk, &text);
-    tree_set(tree, &result, "beforeLine", doc_int(hunk->from_line));
-    tree_set(tree, &result, "beforeCount", doc_int(hunk->from_count));
-    tree_set(tree, &result, "afterLine", doc_int(hunk->to_line));
-    tree_set(tree, &result, "afterCount", doc_int(hunk->to_count));
-    tree_set_some(tree, &result, "section",
+    SET_FIELD(tree, &result, Hunk.beforeLine, doc_int(hunk->from_line));
+    SET_FIELD(tree, &result, Hunk.beforeCount, doc_int(hunk->from_count));
+    SET_FIELD(tree, &result, Hunk.afterLine, doc_int(hunk->to_line));
+    SET_FIELD(tree, &result, Hunk.afterCount, doc_int(hunk->to_count));
+    SET_TEXT(tree, &result, Hunk.section,
         edit->added > 0 ? value_lines_section(tree->arena, &hunks->after, edit->to)
                         : value_lines_section(tree->arena, &hunks->before, edit->from));
-    tree_set(tree, &result, "text", tree_copy_text(tree, buffer_bytes(&text)));
+    SET_FIELD(tree, &result, Hunk.text, tree_copy_text(tree, buffer_bytes(&text)));
     return result;
 }
 
@@ -102,11 +103,11 @@ void field_hunks_describe(struct tree *tree, const struct field_hunks *hunks, st
     while (tree->err == ERR_OK && line_diff_next_hunk(&hunks->diff, &hunk)) {
         tree_append(tree, &list, describe_hunk(tree, hunks, &hunk));
     }
-    tree_set(tree, field, "summary", field_hunks_summary(tree, hunks));
-    tree_set(tree, field, "unit", doc_text(field_hunks_unit(hunks)));
-    tree_set(tree, field, "added", doc_int(hunks->diff.changes.added));
-    tree_set(tree, field, "removed", doc_int(hunks->diff.changes.removed));
-    tree_set(tree, field, "hunks", list);
+    SET_FIELD(tree, field, FieldChange.summary, field_hunks_summary(tree, hunks));
+    SET_FIELD(tree, field, FieldChange.unit, doc_text(field_hunks_unit(hunks)));
+    SET_FIELD(tree, field, FieldChange.added, doc_int(hunks->diff.changes.added));
+    SET_FIELD(tree, field, FieldChange.removed, doc_int(hunks->diff.changes.removed));
+    SET_FIELD(tree, field, FieldChange.hunks, list);
 }
 
 void field_hunks_add(struct tree *tree, struct doc *fields)
@@ -118,7 +119,7 @@ void field_hunks_add(struct tree *tree, struct doc *fields)
         struct tree work = {.arena = &scratch};
         struct diff_field field;
 
-        if (diff_read_field(item, &field) && tree_at(item, "hunks") == NULL &&
+        if (diff_read_field(item, &field) && !HAS(item, FieldChange.hunks) &&
             field_hunks_are_needed(&field)) {
             const struct field_hunks hunks = field_hunks_find(&work, &field);
 

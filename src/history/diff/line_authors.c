@@ -2,6 +2,7 @@
 #include "history/diff/line_authors.h"
 
 #include "base/auto.h"
+#include "schema/history/history_field.h"
 
 void line_authors_init(struct line_authors *authors, struct tree *tree, const struct doc *value)
 {
@@ -113,9 +114,9 @@ static struct doc describe_run(struct tree *tree, const struct run *run)
     struct doc result = doc_object();
 
     CHECK(run->who != NULL);
-    tree_set(tree, &result, "line", doc_int(run->first + 1));
-    tree_set(tree, &result, "count", doc_int(run->end - run->first));
-    tree_set(tree, &result, "who", *run->who);
+    SET_FIELD(tree, &result, LineRange.line, doc_int(run->first + 1));
+    SET_FIELD(tree, &result, LineRange.count, doc_int(run->end - run->first));
+    SET_FIELD(tree, &result, LineRange.who, *run->who);
     return result;
 }
 
@@ -132,7 +133,7 @@ struct doc line_authors_blame(
 
         run.who = run.who != NULL ? run.who : rest;
         result = describe_run(tree, &run);
-        tree_set(tree, &result, "text",
+        SET_FIELD(tree, &result, LineRange.text,
             doc_string(bytes_of(start, (size_t)(last.base - start) + last.size)));
         tree_append(tree, &runs, result);
     }
@@ -178,10 +179,11 @@ static void add_runs(
     while (next_run(attribution->authors, first + count, &run)) {
         struct doc result = describe_run(attribution->tree, &run);
 
-        tree_set(attribution->tree, &result, "side", doc_text(is_removal ? "before" : "after"));
+        SET_FIELD(
+            attribution->tree, &result, LineRange.side, doc_text(is_removal ? "before" : "after"));
         tree_append(attribution->tree, &attribution->runs, result);
         attribution->has_several |= attribution->newest != NULL && attribution->newest != run.who;
-        if (tree_int(run.who, "revision") >= tree_int(attribution->newest, "revision")) {
+        if (GET_INT(run.who, Author.revision) >= GET_INT(attribution->newest, Author.revision)) {
             attribution->newest = run.who;
         }
     }
@@ -211,13 +213,14 @@ void line_authors_describe(const struct line_authors *authors, struct tree *tree
         tree_append(tree, &lists, attribution.runs);
     }
     if (attribution.newest != NULL) {
-        tree_set(tree, result, "who", *attribution.newest);
+        SET_FIELD(tree, result, FieldChange.who, *attribution.newest);
     }
     if (!attribution.has_several) {
         return;
     }
     field_hunks_describe(tree, &hunks, result);
     for (uint32_t i = 0; tree->err == ERR_OK && i < lists.count; i++) {
-        tree_set(tree, &tree_member(result, "hunks")->elements[i], "authors", lists.elements[i]);
+        SET_FIELD(tree, &tree_member(result, KEY_OF(FieldChange.hunks))->elements[i], Hunk.authors,
+            lists.elements[i]);
     }
 }

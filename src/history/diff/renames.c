@@ -2,7 +2,7 @@
 #include "history/diff/renames.h"
 
 #include "base/text.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 
 enum { KUSTOMIZE_HASH_SIZE = 10, HEX_HASH_MIN = 5, REFERENCES_MAX = 256 };
@@ -33,14 +33,14 @@ static struct bytes stem_of(struct bytes name)
 
 static bool is_secret(const struct doc *object)
 {
-    return text_is(tree_text(object, "resource"), "secrets");
+    return TEXT_IS(object, HistoryObject.resource, "secrets");
 }
 
 bool renames_is_generated(const struct doc *object)
 {
-    return tree_text(object, "group").size == 0 &&
-           (is_secret(object) || text_is(tree_text(object, "resource"), "configmaps")) &&
-           stem_of(tree_text(object, "name")).size > 0;
+    return GET_TEXT(object, HistoryObject.group).size == 0 &&
+           (is_secret(object) || TEXT_IS(object, HistoryObject.resource, "configmaps")) &&
+           stem_of(GET_TEXT(object, HistoryObject.name)).size > 0;
 }
 
 /* -- References -------------------------------------------------------------------------------- */
@@ -120,7 +120,7 @@ static struct bytes take_member(struct bytes *path)
 
 static void collect_field(struct references *references, const struct doc *field)
 {
-    struct bytes path = tree_text(field, "path"), key, parent;
+    struct bytes path = GET_TEXT(field, FieldChange.path), key, parent;
 
     if (!text_begins(path, "spec.")) {
         return;
@@ -128,9 +128,9 @@ static void collect_field(struct references *references, const struct doc *field
     key = take_member(&path);
     parent = take_member(&path);
     references->is_after = false;
-    collect(references, parent, key, tree_at(field, "before"));
+    collect(references, parent, key, GET(field, FieldChange.before));
     references->is_after = true;
-    collect(references, parent, key, tree_at(field, "after"));
+    collect(references, parent, key, GET(field, FieldChange.after));
 }
 
 /* -- Renames ----------------------------------------------------------------------------------- */
@@ -190,7 +190,7 @@ void renames_add(
 struct rename *renames_find(
     const struct renames *renames, struct bytes scope, const struct doc *object)
 {
-    const struct bytes name = tree_text(object, "name");
+    const struct bytes name = GET_TEXT(object, HistoryObject.name);
     struct rename *found = renames->first;
 
     if (renames->count > RENAMES_MAX || !renames_is_generated(object)) {
@@ -232,9 +232,9 @@ void renames_describe(
             return;
         }
     }
-    tree_set(tree, &renamed, "from", tree_copy_text(tree, rename->from));
-    tree_set(tree, &renamed, "fields", diff_doc(tree, diff));
-    tree_set(tree, item, "renamed", renamed);
+    SET_FIELD(tree, &renamed, Rename.from, tree_copy_text(tree, rename->from));
+    SET_FIELD(tree, &renamed, Rename.fields, diff_doc(tree, diff));
+    SET_FIELD(tree, item, Change.renamed, renamed);
     rename->is_shown = tree->err == ERR_OK;
 }
 
@@ -245,9 +245,10 @@ void renames_mark_deletion(const struct renames *renames, struct tree *tree, str
         return;
     }
     for (const struct rename *rename = renames->first; rename != NULL; rename = rename->next) {
-        if (rename->is_shown && bytes_are_equal(rename->from, tree_text(object, "name")) &&
+        if (rename->is_shown &&
+            bytes_are_equal(rename->from, GET_TEXT(object, HistoryObject.name)) &&
             is_in(rename, scope, is_secret(object))) {
-            tree_set(tree, item, "renamedTo", tree_copy_text(tree, rename->to));
+            SET_FIELD(tree, item, Change.renamedTo, tree_copy_text(tree, rename->to));
         }
     }
 }
@@ -293,9 +294,10 @@ void renames_mark_fields(
     for (uint32_t i = 0; i < tree_count(fields); i++) {
         struct doc *field = &fields->elements[i];
 
-        if (text_begins(tree_text(field, "path"), "spec.") &&
-            follows(renames, scope, tree_at(field, "before"), tree_at(field, "after"))) {
-            tree_set(tree, field, "followsRename", doc_bool(true));
+        if (text_begins(GET_TEXT(field, FieldChange.path), "spec.") &&
+            follows(
+                renames, scope, GET(field, FieldChange.before), GET(field, FieldChange.after))) {
+            SET_FIELD(tree, field, FieldChange.followsRename, doc_bool(true));
         }
     }
 }

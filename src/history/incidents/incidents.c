@@ -6,6 +6,7 @@
 #include "history/incidents/reads/node_changes.h"
 #include "history/incidents/symptoms/incidents_paths.h"
 #include "history/rollback/execution/rollback_health.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 
@@ -29,7 +30,8 @@ static void add_health(
 
     arena_reset(&search->scratch);
     if (rollback_health_of(object, &search->scratch, &why) != ROLLBACK_HEALTHY) {
-        tree_set(&search->tree, item, "problem", tree_copy_text(&search->tree, why));
+        SET_FIELD(
+            &search->tree, item, IncidentWorkload.problem, tree_copy_text(&search->tree, why));
     }
 }
 
@@ -61,7 +63,7 @@ static void add_workloads(struct incident_search *search, enum builtin kind, str
         if (past_scope_has(&request->scope, key) &&
             incidents_may_read(search, key, object_revision(object))) {
             item = query_object(search->query, &search->tree, key);
-            tree_set(&search->tree, &item, "created",
+            SET_FIELD(&search->tree, &item, IncidentWorkload.created,
                 tree_copy_text(
                     &search->tree, object_peek_text(object, "metadata", "creationTimestamp")));
             if (request->lists_health && rollback_health_applies(schema)) {
@@ -100,19 +102,19 @@ enum err incidents_find(const struct history_query *history_query,
     }
     incidents_collect(&search);
     if (!incidents_scan_paths(&search)) {
-        tree_set(tree, &answer, "incomplete", doc_bool(true));
+        SET_FIELD(tree, &answer, IncidentsResult.incomplete, doc_bool(true));
     }
     if (tree->err == ERR_TOO_MANY) {
         return error_set(error, ERR_TOO_MANY,
             "more than %u objects were unhealthy: choose a namespace or a shorter period",
             INCIDENTS_INTERVALS_MAX);
     }
-    tree_set(tree, &answer, "from",
+    SET_FIELD(tree, &answer, IncidentsResult.from,
         incidents_describe_time(tree, request->from.revision, request->from.time_ms));
-    tree_set(tree, &answer, "to",
+    SET_FIELD(tree, &answer, IncidentsResult.to,
         incidents_describe_time(tree, request->to.revision, request->to.time_ms));
     if (history_query->types != NULL && view_is_mirror(history_query->types)) {
-        tree_set(tree, &answer, "mirror", doc_bool(true));
+        SET_FIELD(tree, &answer, IncidentsResult.mirror, doc_bool(true));
     }
     incidents_report(&search, &answer);
     incidents_describe_access(&search, &answer);
@@ -121,7 +123,7 @@ enum err incidents_find(const struct history_query *history_query,
         for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
             add_workloads(&search, kinds[i], &workloads);
         }
-        tree_set(tree, &answer, "workloads", workloads);
+        SET_FIELD(tree, &answer, IncidentsResult.workloads, workloads);
     }
     if (tree->err == ERR_OK) {
         *out_result = answer;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "schema/history/history_field.h"
 #include "schema/tree.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
@@ -20,7 +21,8 @@ bool late_authors_exist(const struct view *state)
 {
     const struct object *mirror = state != NULL ? mirror_find(state) : NULL;
 
-    return mirror != NULL && object_peek_text(mirror, "status", "auditLogUntil").size > 0;
+    return mirror != NULL &&
+           object_peek_text(mirror, "status", KEY_OF(MirrorStatus.auditLogUntil)).size > 0;
 }
 
 void late_authors_key(uint64_t period, struct object_key_bytes *out_key)

@@ -4,7 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 struct search {
     struct tree *tree;
@@ -50,34 +50,35 @@ static bool is_in_value(const struct search *search, const struct doc *value)
 
 static bool is_in_field(const struct search *search, const struct doc *field)
 {
-    const struct doc *hunks = tree_at(field, "hunks");
+    const struct doc *hunks = GET(field, FieldChange.hunks);
     struct bytes line;
 
     FOR_EACH (hunk, hunks) {
-        for (struct bytes rest = tree_text(hunk, "text"); text_next(&rest, '\n', &line);) {
+        for (struct bytes rest = GET_TEXT(hunk, Hunk.text); text_next(&rest, '\n', &line);) {
             if ((text_begins(line, "+") || text_begins(line, "-")) &&
                 is_in_text(search, bytes_of(line.base + 1, line.size - 1))) {
                 return true;
             }
         }
     }
-    return is_in_text(search, tree_text(field, "path")) ||
-           (hunks == NULL && !tree_is_true(field, "secret") &&
-               (is_in_value(search, tree_at(field, "before")) ||
-                   is_in_value(search, tree_at(field, "after"))));
+    return is_in_text(search, GET_TEXT(field, FieldChange.path)) ||
+           (hunks == NULL && !GET_BOOL(field, FieldChange.secret) &&
+               (is_in_value(search, GET(field, FieldChange.before)) ||
+                   is_in_value(search, GET(field, FieldChange.after))));
 }
 
 bool change_search_matches(struct tree *tree, const struct doc *item, struct bytes text)
 {
     const struct search search = {.tree = tree, .wanted = to_lower(tree, text)};
-    const struct doc *object = tree_at(item, "object");
-    const struct doc name = tree_format(
-        tree, "%.*s/%.*s", TEXT_OF(tree_text(object, "type")), TEXT_OF(tree_text(object, "name")));
+    const struct doc *object = GET(item, Change.object);
+    const struct doc name =
+        tree_format(tree, "%.*s/%.*s", TEXT_OF(GET_TEXT(object, HistoryObject.type)),
+            TEXT_OF(GET_TEXT(object, HistoryObject.name)));
 
-    FOR_EACH (field, tree_at(item, "fields")) {
+    FOR_EACH (field, GET_LIST(item, Change.fields)) {
         if (is_in_field(&search, field)) {
             return true;
         }
     }
-    return is_in_value(&search, &name) || is_in_value(&search, tree_at(item, "who.reason"));
+    return is_in_value(&search, &name) || is_in_value(&search, GET(item, Change.who.reason));
 }

@@ -2,6 +2,7 @@
 #include "history/query/field_authors.h"
 
 #include "history/diff/line_authors.h"
+#include "schema/history/history_field.h"
 #include "schema/places.h"
 
 struct field_author {
@@ -212,10 +213,10 @@ void field_authors_describe(
         const struct field_author *author = &authors->fields[i];
 
         if (author->who != NULL) {
-            tree_set(tree, &fields->elements[i], "who", *author->who);
+            SET_FIELD(tree, &fields->elements[i], FieldChange.who, *author->who);
         }
         if (author->changes > FIELD_AUTHORS_CHANGES_MAX) {
-            tree_set(tree, &fields->elements[i], "moreAuthors", doc_bool(true));
+            SET_FIELD(tree, &fields->elements[i], FieldChange.moreAuthors, doc_bool(true));
         } else if (author->has_lines && author->is_found) {
             line_authors_describe(
                 &author->lines, tree, &authors->diff->fields[i], &fields->elements[i]);

@@ -14,7 +14,7 @@
 #include "history/query/query_releases.h"
 #include "history/replay/authors/impersonation.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
@@ -80,11 +80,11 @@ static void set_cause(const struct history_query *history_query, struct tree *tr
     if (past_log_read(history_query->log, cause.index, on_cause, &cause) != ERR_CANCELED) {
         cause.revision = 0;
     }
-    tree_set(tree, &because, "entry", doc_int((int64_t)cause.index));
+    SET_FIELD(tree, &because, AuthorCause.entry, doc_int((int64_t)cause.index));
     if (cause.revision > 0) {
-        tree_set(tree, &because, "revision", doc_int((int64_t)cause.revision));
+        SET_FIELD(tree, &because, AuthorCause.revision, doc_int((int64_t)cause.revision));
     }
-    tree_set(tree, who, "because", because);
+    SET_FIELD(tree, who, Author.because, because);
 }
 
 static void set_text(struct tree *tree, struct doc *who, const char *key, struct bytes text)
@@ -99,7 +99,7 @@ static void set_session_name(const struct history_query *history_query, struct t
     const struct doc *details, struct doc *who)
 {
     if ((history_query->flags & QUERY_ACTORS) || tree_at(details, "impersonator") == NULL) {
-        set_text(tree, who, "sessionName", tree_text(details, "sessionName"));
+        set_text(tree, who, KEY_OF(Author.sessionName), tree_text(details, "sessionName"));
     }
 }
 
@@ -113,7 +113,7 @@ static void set_candidates(struct tree *tree, const struct doc *names, struct do
         }
     }
     if (copies.count > 0) {
-        tree_set(tree, who, "candidates", copies);
+        SET_FIELD(tree, who, Author.candidates, copies);
     }
 }
 
@@ -123,8 +123,8 @@ static void set_mirrored_author(const struct history_query *history_query, struc
     const struct origin *origin = change->origin;
     struct doc details;
 
-    tree_set(
-        tree, who, "authorSource", doc_text(mirror_author_source(change->header->actor.method)));
+    SET_FIELD(tree, who, Author.authorSource,
+        doc_text(mirror_author_source(change->header->actor.method)));
     if (origin != NULL && origin->user.size > 0 &&
         doc_msgpack_decode(origin->user, tree->arena, &details, NULL) == ERR_OK) {
         set_session_name(history_query, tree, &details, who);
@@ -145,10 +145,10 @@ static void set_login(struct tree *tree, const struct past_change *change, struc
         details = doc_null();
     }
     impersonator = impersonation_find(tree, &change->header->actor, &details);
-    set_text(tree, who, "impersonator", tree_text(&impersonator, "username"));
+    set_text(tree, who, KEY_OF(Author.impersonator), tree_text(&impersonator, "username"));
     user = impersonator.type != DOC_NULL ? &impersonator : &details;
-    set_text(tree, who, "issuer", tree_text(user, "issuer"));
-    set_text(tree, who, "subject", tree_text(user, "subject"));
+    set_text(tree, who, KEY_OF(Author.issuer), tree_text(user, "issuer"));
+    set_text(tree, who, KEY_OF(Author.subject), tree_text(user, "subject"));
 }
 
 static void set_late_author(const struct history_query *history_query, struct tree *tree,
@@ -162,31 +162,31 @@ static void set_late_author(const struct history_query *history_query, struct tr
         tree->err = late_authors_find(history_query->late_authors, change, tree->arena, &late);
     }
     if (late.has_expected) {
-        (void)doc_object_remove(who, bytes_of_string("reactor"));
+        (void)doc_object_remove(who, KEY_BYTES(Author.reactor));
     }
     record = late.record;
     if (record.type == DOC_NULL) {
         set_candidates(tree, late.candidates.type == DOC_ARRAY ? &late.candidates : NULL, who);
         return;
     }
-    (void)doc_object_remove(who, bytes_of_string("candidates"));
+    (void)doc_object_remove(who, KEY_BYTES(Author.candidates));
     set_session_name(history_query, tree, &record, who);
     actor.user = tree_text(&record, "user");
     actor.command = tree_text(&record, "manager");
     actor.agent = tree_text(&record, "agent");
     if (change->header->causes.reactor.size > 0 && mirror_audit_is_system_user(actor.user)) {
-        set_text(tree, who, "reactor", actor.user);
+        set_text(tree, who, KEY_OF(Author.reactor), actor.user);
     } else {
-        (void)doc_object_remove(who, bytes_of_string("reactor"));
+        (void)doc_object_remove(who, KEY_BYTES(Author.reactor));
     }
-    set_text(tree, who, "user", actor.user);
-    set_text(tree, who, "with", program_of(&actor));
-    set_text(tree, who, "verb", tree_text(&record, "verb"));
-    tree_set(tree, who, "authorSource", doc_text("audit"));
+    set_text(tree, who, KEY_OF(Author.user), actor.user);
+    set_text(tree, who, KEY_OF(Author.with), program_of(&actor));
+    set_text(tree, who, KEY_OF(Author.verb), tree_text(&record, "verb"));
+    SET_FIELD(tree, who, Author.authorSource, doc_text("audit"));
     if (history_query->flags & QUERY_ACTORS) {
-        set_text(tree, who, "address", tree_text(&record, "address"));
-        set_text(tree, who, "agent", actor.agent);
-        set_text(tree, who, "impersonator", tree_text(&record, "impersonator"));
+        set_text(tree, who, KEY_OF(Author.address), tree_text(&record, "address"));
+        set_text(tree, who, KEY_OF(Author.agent), actor.agent);
+        set_text(tree, who, KEY_OF(Author.impersonator), tree_text(&record, "impersonator"));
     }
 }
 
@@ -200,37 +200,37 @@ struct doc query_author(
     struct doc who = doc_object(), annotations;
 
     timestamp_write(time_ms < TIMESTAMP_MS_MAX ? time_ms : TIMESTAMP_MS_MAX, time);
-    tree_set(tree, &who, "revision", doc_int((int64_t)change->revision));
-    tree_set(tree, &who, "entry", doc_int((int64_t)change->index));
-    set_text(tree, &who, "time", bytes_of_string(time));
-    set_text(tree, &who, "user", actor->user);
-    set_text(tree, &who, "with", program_of(actor));
-    set_text(tree, &who, "reactor", causes->reactor);
+    SET_FIELD(tree, &who, Author.revision, doc_int((int64_t)change->revision));
+    SET_FIELD(tree, &who, Author.entry, doc_int((int64_t)change->index));
+    set_text(tree, &who, KEY_OF(Author.time), bytes_of_string(time));
+    set_text(tree, &who, KEY_OF(Author.user), actor->user);
+    set_text(tree, &who, KEY_OF(Author.with), program_of(actor));
+    set_text(tree, &who, KEY_OF(Author.reactor), causes->reactor);
     if (mirror_author_source(actor->method) != NULL) {
         set_mirrored_author(history_query, tree, change, &who);
     }
     set_cause(history_query, tree, causes, &who);
     if (change->is_redacted) {
-        tree_set(tree, &who, "redacted", doc_bool(true));
+        SET_FIELD(tree, &who, Author.redacted, doc_bool(true));
     }
     if (change->origin != NULL && change->origin->has_request) {
-        set_text(tree, &who, "verb", change->origin->request.verb);
-        set_text(tree, &who, "subresource", change->origin->request.subresource);
-        set_text(tree, &who, "session", change->origin->request.session);
-        set_text(tree, &who, "reason", change->origin->request.reason);
+        set_text(tree, &who, KEY_OF(Author.verb), change->origin->request.verb);
+        set_text(tree, &who, KEY_OF(Author.subresource), change->origin->request.subresource);
+        set_text(tree, &who, KEY_OF(Author.session), change->origin->request.session);
+        set_text(tree, &who, KEY_OF(Author.reason), change->origin->request.reason);
     }
     if (change->origin != NULL && change->origin->back != 0) {
-        tree_set(tree, &who, "back", doc_int((int64_t)change->origin->back));
+        SET_FIELD(tree, &who, Author.back, doc_int((int64_t)change->origin->back));
     }
     if (change->origin != NULL && change->origin->annotations.size > 0 &&
         doc_msgpack_decode(change->origin->annotations, tree->arena, &annotations, NULL) ==
             ERR_OK) {
-        set_text(tree, &who, "pruned", tree_text(&annotations, ORIGIN_PRUNED));
+        set_text(tree, &who, KEY_OF(Author.pruned), tree_text(&annotations, ORIGIN_PRUNED));
     }
     if (history_query->flags & QUERY_ACTORS) {
-        set_text(tree, &who, "address", actor->source);
-        set_text(tree, &who, "credential", actor->credential);
-        set_text(tree, &who, "agent", actor->agent);
+        set_text(tree, &who, KEY_OF(Author.address), actor->source);
+        set_text(tree, &who, KEY_OF(Author.credential), actor->credential);
+        set_text(tree, &who, KEY_OF(Author.agent), actor->agent);
         set_login(tree, change, &who);
     }
     if (history_query->late_authors != NULL) {
@@ -266,12 +266,12 @@ struct doc query_object(
         return object;
     }
     kind = registry_kind_of(history_query->types, &parts);
-    set_text(tree, &object, "type",
+    set_text(tree, &object, KEY_OF(HistoryObject.type),
         kind == NULL ? parts.resource : type_of(history_query, kind, tree->arena));
-    set_text(tree, &object, "group", parts.group);
-    set_text(tree, &object, "resource", parts.resource);
-    set_text(tree, &object, "namespace", parts.namespace);
-    set_text(tree, &object, "name", parts.name);
+    set_text(tree, &object, KEY_OF(HistoryObject.group), parts.group);
+    set_text(tree, &object, KEY_OF(HistoryObject.resource), parts.resource);
+    set_text(tree, &object, KEY_OF(HistoryObject.namespace), parts.namespace);
+    set_text(tree, &object, KEY_OF(HistoryObject.name), parts.name);
     return object;
 }
 
@@ -466,17 +466,17 @@ enum err query_describe(const struct history_query *history_query, struct tree *
         return ERR_OK;
     }
     diff_put_metadata_last(&work, &diff);
-    tree_set(tree, &item, "object", query_object(history_query, tree, change->key));
-    tree_set(tree, &item, "change",
+    SET_FIELD(tree, &item, Change.object, query_object(history_query, tree, change->key));
+    SET_FIELD(tree, &item, Change.change,
         doc_text(is_change                     ? "changed"
                  : change->before == NULL      ? "created"
                  : query_deletion_ends(change) ? "removed"
                                                : "deleted"));
     if (erased_versions_include(change->before, change->after)) {
-        tree_set(tree, &item, "erased", doc_bool(true));
+        SET_FIELD(tree, &item, Change.erased, doc_bool(true));
     }
     if (is_terminating) {
-        tree_set(tree, &item, "terminating", doc_bool(true));
+        SET_FIELD(tree, &item, Change.terminating, doc_bool(true));
     }
     if (has_fields) {
         fields = diff_doc(&work, &diff);
@@ -484,9 +484,9 @@ enum err query_describe(const struct history_query *history_query, struct tree *
             field_hunks_add(&work, &fields);
         }
         err = work.err == ERR_OK ? doc_copy(&fields, tree->arena, &fields) : work.err;
-        tree_set(tree, &item, "fields", fields);
+        SET_FIELD(tree, &item, Change.fields, fields);
     }
-    tree_set(tree, &item, "who", query_author(history_query, tree, change));
+    SET_FIELD(tree, &item, Change.who, query_author(history_query, tree, change));
     *out_item = item;
     return err != ERR_OK ? err : tree->err;
 }

@@ -10,8 +10,8 @@
 #include "history/query/query_deletion.h"
 #include "history/replay/entries/redacted.h"
 #include "history/replay/entries/status_delta.h"
-#include "schema/field/field.h"
 #include "schema/field_merge.h"
+#include "schema/history/history_field.h"
 #include "schema/patch_json.h"
 #include "schema/places.h"
 #include "state/mirror.h"
@@ -198,7 +198,8 @@ static void attribute_mutated(struct blame *blame, const struct past_change *cha
             }
             if (who.type == DOC_NULL) {
                 who = query_author(blame->history_query, blame->tree, change);
-                tree_set(blame->tree, &who, mutations[i].is_webhook ? "webhook" : "policy",
+                tree_set(blame->tree, &who,
+                    mutations[i].is_webhook ? KEY_OF(Author.webhook) : KEY_OF(Author.policy),
                     tree_copy_text(blame->tree, mutations[i].by));
             }
             attribute(blame, field, changed->fields[places_first(&paths, field->path)].before, who);
@@ -361,13 +362,14 @@ static struct doc author_from_manager(
 {
     struct doc who = doc_object();
 
-    tree_set(blame->tree, &who, "before", doc_uint(blame->initial != 0 ? blame->initial : before));
+    SET_FIELD(
+        blame->tree, &who, Author.before, doc_uint(blame->initial != 0 ? blame->initial : before));
     if (blame->initial != 0) {
-        tree_set(
-            blame->tree, &who, "authorSource", doc_text(manager != NULL ? "fieldManager" : "none"));
+        SET_FIELD(blame->tree, &who, Author.authorSource,
+            doc_text(manager != NULL ? "fieldManager" : "none"));
     }
-    tree_set_some(blame->tree, &who, "user", GET_TEXT(manager, ManagedFieldsEntry.manager));
-    tree_set_some(blame->tree, &who, "time", GET_TEXT(manager, ManagedFieldsEntry.time));
+    SET_TEXT(blame->tree, &who, Author.user, GET_TEXT(manager, ManagedFieldsEntry.manager));
+    SET_TEXT(blame->tree, &who, Author.time, GET_TEXT(manager, ManagedFieldsEntry.time));
     return who;
 }
 
@@ -449,15 +451,16 @@ static struct doc item_of(struct blame *blame, uint32_t at)
     const struct doc *shown = fields.count == 0 ? NULL : &fields.elements[0];
 
     if (shown != NULL) {
-        tree_set(blame->tree, &item, "path", doc_string(field.fields->path));
-        tree_set(blame->tree, &item, "value", *doc_get(shown, bytes_of_string("after")));
+        SET_FIELD(blame->tree, &item, BlameItem.path, doc_string(field.fields->path));
+        SET_FIELD(
+            blame->tree, &item, BlameItem.value, *doc_get(shown, KEY_BYTES(FieldChange.after)));
         if (field.fields->is_hidden) {
-            tree_set(blame->tree, &item, "secret", doc_bool(true));
+            SET_FIELD(blame->tree, &item, BlameItem.secret, doc_bool(true));
         }
     }
-    tree_set(blame->tree, &item, "who", *authors->who);
+    SET_FIELD(blame->tree, &item, BlameItem.who, *authors->who);
     if (authors->lines.newest.count > 0) {
-        tree_set(blame->tree, &item, "lines",
+        SET_FIELD(blame->tree, &item, BlameItem.lines,
             line_authors_blame(&authors->lines, blame->tree, authors->oldest));
     }
     return item;
@@ -470,14 +473,15 @@ static enum err build_result(struct blame *blame, struct bytes key, struct doc *
     for (uint32_t i = 0; blame->tree->err == ERR_OK && i < blame->fields.count; i++) {
         tree_append(blame->tree, &items, item_of(blame, i));
     }
-    tree_set(blame->tree, &answer, "object", query_object(blame->history_query, blame->tree, key));
+    SET_FIELD(blame->tree, &answer, BlameResult.object,
+        query_object(blame->history_query, blame->tree, key));
     if (blame->erased != 0 || erased_versions_include(NULL, blame->object)) {
-        tree_set(blame->tree, &answer, "erased", doc_bool(true));
+        SET_FIELD(blame->tree, &answer, BlameResult.erased, doc_bool(true));
     }
     if (blame->deleted.type != DOC_NULL) {
-        tree_set(blame->tree, &answer, "deleted", blame->deleted);
+        SET_FIELD(blame->tree, &answer, BlameResult.deleted, blame->deleted);
     }
-    tree_set(blame->tree, &answer, "items", items);
+    SET_FIELD(blame->tree, &answer, BlameResult.items, items);
     *out_result = answer;
     return blame->tree->err;
 }

@@ -10,6 +10,7 @@
 #include "history/query/query_releases.h"
 #include "history/query/query_renames.h"
 #include "history/replay/authors/authorship.h"
+#include "schema/history/history_field.h"
 #include "state/object_map.h"
 #include "state/object_peek.h"
 
@@ -219,7 +220,7 @@ static enum err add_patch(struct comparison *comparison, const struct object *th
     enum err err = query_patch(comparison->history_query, comparison->tree, then, now, &patch);
 
     if (err == ERR_OK) {
-        tree_set(comparison->tree, result, "patch", patch);
+        SET_FIELD(comparison->tree, result, DiffItem.patch, patch);
     }
     return err;
 }
@@ -237,7 +238,7 @@ static enum err add_document(
     if (err == ERR_OK && now != NULL) {
         (void)doc_object_remove(&document, bytes_of_string("status"));
     }
-    tree_set(comparison->tree, result, "document", document);
+    SET_FIELD(comparison->tree, result, DiffItem.document, document);
     return err;
 }
 
@@ -257,23 +258,24 @@ static enum err describe_item(
     if (comparison->history_query->flags & QUERY_HUNKS) {
         field_hunks_add(tree, &fields);
     }
-    tree_set(tree, &result, "object", query_object(comparison->history_query, tree, item->key));
-    tree_set(tree, &result, "change",
+    SET_FIELD(
+        tree, &result, DiffItem.object, query_object(comparison->history_query, tree, item->key));
+    SET_FIELD(tree, &result, DiffItem.change,
         doc_text(then == NULL  ? "created"
                  : now == NULL ? "deleted"
                  : is_same     ? "changed"
                                : "replaced"));
-    tree_set(tree, &result, "fields", fields);
+    SET_FIELD(tree, &result, DiffItem.fields, fields);
     if (erased_versions_include(then, now)) {
-        tree_set(tree, &result, "erased", doc_bool(true));
+        SET_FIELD(tree, &result, DiffItem.erased, doc_bool(true));
     }
     if (item->deleter.type != DOC_NULL) {
-        tree_set(tree, &result, "deleted", item->deleter);
+        SET_FIELD(tree, &result, DiffItem.deleted, item->deleter);
     }
     if (item->who.type != DOC_NULL) {
-        tree_set(tree, &result, "who", item->who);
+        SET_FIELD(tree, &result, DiffItem.who, item->who);
     } else if (item->remover.type != DOC_NULL) {
-        tree_set(tree, &result, "who", item->remover);
+        SET_FIELD(tree, &result, DiffItem.who, item->remover);
     }
     if (comparison->diff->has_patch && is_there) {
         err = add_patch(comparison, then, now, &result);
@@ -337,11 +339,11 @@ static enum err build_result(struct comparison *comparison, struct doc *out_resu
         err = describe_item(comparison, &comparison->items[i], &items);
     }
     if (comparison->diff->is_plan) {
-        tree_set(comparison->tree, &answer, "from", doc_uint(comparison->diff->after));
+        SET_FIELD(comparison->tree, &answer, DiffResult.from, doc_uint(comparison->diff->after));
     } else if (err == ERR_OK && walk.after != 0) {
         query_renames_mark(comparison->history_query, comparison->tree, walk.after, &items);
     }
-    tree_set(comparison->tree, &answer, "items", items);
+    SET_FIELD(comparison->tree, &answer, DiffResult.items, items);
     *out_result = answer;
     return err != ERR_OK ? err : comparison->tree->err;
 }

@@ -10,6 +10,7 @@
 #include "history/query/erased_versions.h"
 #include "history/query/query_renames.h"
 #include "history/replay/authors/authorship.h"
+#include "schema/history/history_field.h"
 #include "state/object_peek.h"
 
 enum { SCRATCH_MAX = 256 << 20 };
@@ -205,21 +206,22 @@ enum err query_history_run(const struct history_query *history_query,
     if (history_query->flags & QUERY_WHOLE) {
         query_renames_mark(history_query, &tree, 0, &listing.items);
     }
-    tree_set(&tree, &answer, "items", listing.items);
+    SET_FIELD(&tree, &answer, HistoryResult.items, listing.items);
     if (listing.has_more) {
-        tree_set(&tree, &answer, "more", doc_bool(true));
+        SET_FIELD(&tree, &answer, HistoryResult.more, doc_bool(true));
     }
     if (listing.skips_erased) {
-        tree_set(&tree, &answer, "erased", doc_bool(true));
+        SET_FIELD(&tree, &answer, HistoryResult.erased, doc_bool(true));
     }
     if (listing.splits_entry) {
-        tree_set(&tree, &answer, "splitsEntry", doc_bool(true));
+        SET_FIELD(&tree, &answer, HistoryResult.splitsEntry, doc_bool(true));
     }
     if (listing.next_revision != 0) {
         char text[sizeof "18446744073709551615"];
 
         snprintf(text, sizeof text, "%llu", (unsigned long long)listing.next_revision);
-        tree_set(&tree, &answer, "continue", tree_copy_text(&tree, bytes_of_string(text)));
+        SET_FIELD(
+            &tree, &answer, HistoryResult.continue_, tree_copy_text(&tree, bytes_of_string(text)));
     }
     *out_result = answer;
     return tree.err;

@@ -8,7 +8,7 @@
 #include "base/auto.h"
 #include "history/query/query_renames.h"
 #include "history/releases/release_summary.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 struct release_row {
     const struct release *release;
@@ -31,7 +31,9 @@ static enum err find_item(const struct history_query *query, struct query_histor
     history.count_max = 1;
     history.range_to = history.to;
     err = query_history_run(query, &history, arena, &answer);
-    *out_item = tree_at(&answer, "items.0") != NULL ? *tree_at(&answer, "items.0") : doc_null();
+    *out_item = GET_FIRST(&answer, HistoryResult.items) != NULL
+                    ? *GET_FIRST(&answer, HistoryResult.items)
+                    : doc_null();
     return err;
 }
 
@@ -76,7 +78,7 @@ static enum err add_row(struct history_listing *listing, const struct past_chang
     **out_row = row;
     listing->rows = *out_row;
     if (!row.is_skipped) {
-        tree_set(tree, &item, "who", query_author(listing->history_query, tree, change));
+        SET_FIELD(tree, &item, HistoryItem.who, query_author(listing->history_query, tree, change));
         tree_append(tree, &listing->items, item);
     }
     return tree->err;
@@ -151,8 +153,10 @@ bool query_history_close_releases(struct history_listing *listing, uint64_t revi
         if (!row->is_skipped && tree->err == ERR_OK) {
             add_deferred(listing, row);
             description = query_releases_describe(listing->history_query, tree, row->release);
-            tree_set(tree, &description, "summary", release_summary_finish(&row->summary, tree));
-            tree_set(tree, &listing->items.elements[row->position], "release", description);
+            SET_FIELD(
+                tree, &description, Release.summary, release_summary_finish(&row->summary, tree));
+            SET_FIELD(
+                tree, &listing->items.elements[row->position], HistoryItem.release, description);
         }
     }
     return is_incomplete;
@@ -169,12 +173,12 @@ enum err query_history_describe_release(const struct history_query *query,
     if (err != ERR_OK) {
         return err;
     }
-    if (tree_at(&item, "release") != NULL) {
-        *out_release = *tree_at(&item, "release");
+    if (HAS(&item, HistoryItem.release)) {
+        *out_release = *GET(&item, HistoryItem.release);
         return ERR_OK;
     }
     *out_release = query_releases_describe(query, &tree, release);
-    tree_set(
-        &tree, out_release, "summary", release_summary_finish(&(struct release_summary){0}, &tree));
+    SET_FIELD(&tree, out_release, Release.summary,
+        release_summary_finish(&(struct release_summary){0}, &tree));
     return tree.err;
 }

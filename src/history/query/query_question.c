@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/backtest/backtest.h"
 #include "history/compliance/compliance.h"
 #include "history/incidents/incidents.h"
@@ -16,7 +17,7 @@
 #include "history/query/query_releases.h"
 #include "history/query/query_why.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -362,8 +363,9 @@ static enum err run_audit_matches(const struct query_question *question,
     if (mirror == NULL) {
         return ERR_INVALID;
     }
-    delay_ms = (uint64_t)object_peek_int(mirror, "status", "delaySeconds") * 1000 +
-               3 * (uint64_t)MIRROR_AUDIT_SKEW_MS;
+    delay_ms =
+        (uint64_t)object_peek_int(mirror, "status", KEY_OF(MirrorStatus.delaySeconds)) * 1000 +
+        3 * (uint64_t)MIRROR_AUDIT_SKEW_MS;
     err = audit_matches_count_missing(
         history_query->log, question->objects, now_ms - delay_ms, &count);
     *out_result = doc_object();
@@ -439,9 +441,9 @@ static enum err add_release(const struct history_query *query, const struct quer
     const struct query_history history = {
         .scope = subject->scope, .after = range.from, .to = range.to};
     struct doc release = doc_null();
-    const enum err err = query_history_describe_release(query, &history, arena, &release);
 
-    return err == ERR_OK ? doc_object_set(answer, arena, bytes_of_string("release"), release) : err;
+    TRY(query_history_describe_release(query, &history, arena, &release));
+    return doc_object_set(answer, arena, KEY_BYTES(RangeResult.release), release);
 }
 
 static unsigned flags_of(const struct query_question *question)
@@ -457,23 +459,24 @@ static unsigned flags_of(const struct query_question *question)
 static void add_omission(
     struct tree *tree, struct doc *answer, const char *reason, const char *message)
 {
-    const struct doc *earlier = tree_at(answer, "omitted");
+    const struct doc *earlier = GET(answer, HistoryResult.omitted);
     struct doc omitted = earlier != NULL ? *earlier : doc_array(), omission = doc_object();
 
-    tree_set(tree, &omission, "reason", doc_text(reason));
-    tree_set(tree, &omission, "message", doc_text(message));
+    SET_FIELD(tree, &omission, Omission.reason, doc_text(reason));
+    SET_FIELD(tree, &omission, Omission.message, doc_text(message));
     tree_append(tree, &omitted, omission);
-    tree_set(tree, answer, "omitted", omitted);
+    SET_FIELD(tree, answer, HistoryResult.omitted, omitted);
 }
 
 static bool has_erased(const struct doc *answer)
 {
-    FOR_EACH (item, tree_at(answer, tree_at(answer, "steps") != NULL ? "steps" : "items")) {
-        if (tree_is_true(item, "erased")) {
+    FOR_EACH (item, field_get(answer, HAS(answer, WhyResult.steps) ? FIELD(WhyResult.steps)
+                                                                   : FIELD(HistoryResult.items))) {
+        if (GET_BOOL(item, Change.erased)) {
             return true;
         }
     }
-    return tree_is_true(answer, "erased");
+    return GET_BOOL(answer, HistoryResult.erased);
 }
 
 /* Say why an answer may have fewer items than the user expects. */
@@ -623,8 +626,7 @@ enum err query_question_run(const struct query_question *question,
     clamped.from = question->verb == QUERY_HISTORY
                        ? bytes_of(NULL, 0)
                        : text_format(arena, "%llu", (unsigned long long)oldest.revision);
-    err = run_query(&clamped, history_query, now_ms, arena, out_result, error);
-    return err == ERR_OK ? doc_object_set(out_result, arena, bytes_of_string("clamped"),
-                               doc_text(past_too_old(history_query->log)))
-                         : err;
+    TRY(run_query(&clamped, history_query, now_ms, arena, out_result, error));
+    return doc_object_set(out_result, arena, KEY_BYTES(RangeResult.clamped),
+        doc_text(past_too_old(history_query->log)));
 }

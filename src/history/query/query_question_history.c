@@ -6,6 +6,7 @@
 #include "base/timestamp.h"
 #include "history/query/change_search.h"
 #include "history/query/query_history.h"
+#include "schema/history/history_field.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 
@@ -111,9 +112,9 @@ static enum err set_oldest(const struct past_log *log, struct tree *tree, struct
         return err;
     }
     timestamp_write(point.time_ms < TIMESTAMP_MS_MAX ? point.time_ms : TIMESTAMP_MS_MAX, time);
-    tree_set(tree, &oldest, "revision", doc_uint(point.revision));
-    tree_set(tree, &oldest, "time", tree_copy_text(tree, bytes_of_string(time)));
-    tree_set(tree, result, "oldest", oldest);
+    SET_FIELD(tree, &oldest, HistoryPoint.revision, doc_uint(point.revision));
+    SET_FIELD(tree, &oldest, HistoryPoint.time, tree_copy_text(tree, bytes_of_string(time)));
+    SET_FIELD(tree, result, HistoryResult.oldest, oldest);
     return tree->err;
 }
 
@@ -143,8 +144,8 @@ static enum err check_listed(void *data, const struct past_change *change)
 {
     struct coverage *coverage = data;
     const bool is_listed = coverage->next < coverage->items->count &&
-                           tree_int(tree_at(&coverage->items->elements[coverage->next], "who"),
-                               "revision") == (int64_t)change->revision;
+                           GET_INT(&coverage->items->elements[coverage->next],
+                               HistoryItem.who.revision) == (int64_t)change->revision;
 
     coverage->next += is_listed;
     return is_listed || is_side_effect(coverage->types, change) ? ERR_OK : ERR_CANCELED;
@@ -154,7 +155,7 @@ static enum err check_listed(void *data, const struct past_change *change)
 static enum err set_complete(const struct history_query *query, const struct query_history *history,
     struct tree *tree, struct doc *result)
 {
-    struct coverage coverage = {.types = query->types, .items = tree_at(result, "items")};
+    struct coverage coverage = {.types = query->types, .items = GET(result, HistoryResult.items)};
     const struct past_walk walk = {.after = history->after,
         .to = history->to,
         .is_newest_first = true,
@@ -166,7 +167,7 @@ static enum err set_complete(const struct history_query *query, const struct que
                                                                 : ERR_OK;
 
     if (err == ERR_OK) {
-        tree_set(tree, result, "complete", doc_bool(true));
+        SET_FIELD(tree, result, HistoryResult.complete, doc_bool(true));
     }
     return err == ERR_CANCELED ? ERR_OK : err;
 }
@@ -183,8 +184,8 @@ enum err query_question_run_history(const struct query_question *question,
     if (err == ERR_OK && (question->revision.size > 0 || text_is(question->range, "true"))) {
         err = question->revision.size > 0 ? read_revision(question, log, history, error)
                                           : find_end(log, history);
-        tree_set(&tree, &range, "after", doc_uint(history->after));
-        tree_set(&tree, &range, "to", doc_uint(history->to));
+        SET_FIELD(&tree, &range, HistoryRange.after, doc_uint(history->after));
+        SET_FIELD(&tree, &range, HistoryRange.to, doc_uint(history->to));
     }
     if (err == ERR_OK) {
         err = read_page(question->page, history, error);
@@ -193,19 +194,19 @@ enum err query_question_run_history(const struct query_question *question,
         err = query_history_run(history_query, history, arena, out_result);
     }
     if (err == ERR_OK && question->revision.size > 0 &&
-        history->to == (uint64_t)tree_int(&range, "to")) {
+        history->to == (uint64_t)GET_INT(&range, HistoryRange.to)) {
         err = set_complete(history_query, history, &tree, out_result);
     }
     if (err != ERR_OK) {
         return err;
     }
     if (range.count > 0) {
-        tree_set(&tree, out_result, "range", range);
+        SET_FIELD(&tree, out_result, HistoryResult.range, range);
     }
     if (question->grep.size > 0 || question->selector.size > 0) {
-        tree_set(&tree, out_result, "filtered", doc_bool(true));
+        SET_FIELD(&tree, out_result, HistoryResult.filtered, doc_bool(true));
     }
-    return tree.err == ERR_OK && history->after == 0 && !tree_is_true(out_result, "more")
+    return tree.err == ERR_OK && history->after == 0 && !GET_BOOL(out_result, HistoryResult.more)
                ? set_oldest(log, &tree, out_result)
                : tree.err;
 }

@@ -5,6 +5,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "schema/history/history_field.h"
 
 static enum err on_change(void *data, const struct past_change *change)
 {
@@ -77,11 +78,11 @@ enum err query_question_check_subject(const struct history_query *history_query,
     struct bytes name = subject->namespace;
     enum err err;
 
-    if (tree_count(tree_at(answer, "items")) > 0) {
+    if (GET_COUNT(answer, HistoryResult.items) > 0) {
         return ERR_OK;
     }
     if (verb == QUERY_INCIDENTS && subject->kind != NULL && !has_incidents(subject->kind)) {
-        tree_set(&tree, answer, "unknown",
+        SET_FIELD(&tree, answer, HistoryResult.unknown,
             tree_format(&tree, "%s have no incidents of their own: query the namespace",
                 subject->kind->plural));
         return tree.err;
@@ -96,7 +97,7 @@ enum err query_question_check_subject(const struct history_query *history_query,
     if (err != ERR_NOT_FOUND) {
         return err;
     }
-    tree_set(&tree, answer, "unknown",
+    SET_FIELD(&tree, answer, HistoryResult.unknown,
         tree_format(&tree, "the retained history has no record of %s/%.*s", type, TEXT_OF(name)));
     return tree.err;
 }

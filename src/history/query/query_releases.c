@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/query/query_releases.h"
 
+#include "schema/history/history_field.h"
+
 void query_releases_deinit(struct query_releases *releases)
 {
     release_finder_deinit(&releases->finder);
@@ -38,7 +40,7 @@ static void set_title(const struct history_query *query, struct tree *tree,
     const bool is_elsewhere = release->tool == GITOPS_HELM &&
                               !bytes_are_equal(release->namespace, query->releases->namespace);
 
-    tree_set_some(tree, object, "title",
+    SET_TEXT(tree, object, Release.title,
         release_format(release, is_elsewhere ? RELEASE_QUALIFIED : RELEASE_SHORT, tree->arena));
 }
 
@@ -53,14 +55,14 @@ void query_releases_name(const struct history_query *query, struct tree *tree,
     if (membership.release == NULL) {
         return;
     }
-    tree_set_some(
-        tree, &name, "id", release_format(membership.release, RELEASE_EXACT, tree->arena));
+    SET_TEXT(tree, &name, ReleaseMembership.id,
+        release_format(membership.release, RELEASE_EXACT, tree->arena));
     set_title(query, tree, membership.release, &name);
-    tree_set(tree, &name, "role", doc_text(roles[membership.role]));
+    SET_FIELD(tree, &name, ReleaseMembership.role, doc_text(roles[membership.role]));
     if (!membership.is_verified) {
-        tree_set(tree, &name, "unverified", doc_bool(true));
+        SET_FIELD(tree, &name, ReleaseMembership.unverified, doc_bool(true));
     }
-    tree_set(tree, who, "release", name);
+    SET_FIELD(tree, who, Author.release, name);
 }
 
 struct doc query_releases_describe(

@@ -7,7 +7,7 @@
 #include "history/diff/renames.h"
 #include "history/query/erased_versions.h"
 #include "history/query/query_deletion.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum { SCRATCH_MAX = 256 << 20 };
 
@@ -40,8 +40,8 @@ static enum err on_version(void *data, const struct past_change *change)
 static enum err read_version(
     struct version *version, const struct doc *object, struct bytes name, uint64_t revision)
 {
-    const struct object_key key = {.resource = tree_text(object, "resource"),
-        .namespace = tree_text(object, "namespace"),
+    const struct object_key key = {.resource = GET_TEXT(object, HistoryObject.resource),
+        .namespace = GET_TEXT(object, HistoryObject.namespace),
         .name = name};
     struct past_walk walk = {
         .to = revision, .is_newest_first = true, .on_change = on_version, .data = version};
@@ -58,14 +58,14 @@ static enum err read_version(
 
 static int64_t revision_of(const struct doc *part)
 {
-    return tree_int(tree_at(part, "who"), "revision");
+    return GET_INT(part, Change.who.revision);
 }
 
 /* In a diff, a new object may have been edited since. Its comparison would hide that. */
 static bool is_as_created(const struct doc *item)
 {
-    FOR_EACH (field, tree_at(item, "fields")) {
-        if (tree_at(field, "hunks.0.authors") != NULL ||
+    FOR_EACH (field, GET_LIST(item, Change.fields)) {
+        if (HAS(GET_FIRST(field, FieldChange.hunks), Hunk.authors) ||
             (revision_of(field) != 0 && revision_of(field) != revision_of(item))) {
             return false;
         }
@@ -80,7 +80,7 @@ static enum err describe(const struct history_query *query, struct tree *tree, u
     AUTO(version_deinit) struct version old = {query};
     AUTO(version_deinit) struct version new = {query};
     const uint64_t created = (uint64_t)revision_of(item);
-    const struct doc *object = tree_at(item, "object");
+    const struct doc *object = GET(item, Change.object);
     struct tree work = {.arena = &scratch};
     struct doc result = doc_object(), renamed;
     struct diff diff;
@@ -99,38 +99,39 @@ static enum err describe(const struct history_query *query, struct tree *tree, u
     diff_put_metadata_last(&work, &diff);
     renames_describe(&work, rename, &diff, &result);
     if (rename->is_shown && (query->flags & QUERY_HUNKS)) {
-        field_hunks_add(&work, tree_member(tree_member(&result, "renamed"), "fields"));
+        field_hunks_add(&work,
+            tree_member(tree_member(&result, KEY_OF(Change.renamed)), KEY_OF(Rename.fields)));
     }
     if (work.err != ERR_OK || !rename->is_shown) {
         return work.err;
     }
-    err = doc_copy(tree_at(&result, "renamed"), tree->arena, &renamed);
+    err = doc_copy(GET(&result, Change.renamed), tree->arena, &renamed);
     if (err == ERR_OK) {
-        tree_set(tree, item, "renamed", renamed);
+        SET_FIELD(tree, item, Change.renamed, renamed);
     }
     return err != ERR_OK ? err : tree->err;
 }
 
 static struct bytes scope_of(struct tree *work, uint64_t start, const struct doc *item)
 {
-    const struct bytes namespace = tree_text(tree_at(item, "object"), "namespace");
-    const struct doc *who = tree_at(item, "who");
-    struct bytes group = tree_text(tree_at(who, "release"), "id");
+    const struct bytes namespace = GET_TEXT(item, Change.object.namespace);
+    const struct doc *who = GET(item, Change.who);
+    struct bytes group = GET_TEXT(who, Author.release.id);
 
     if (start != 0) {
         return namespace;
     }
-    if (group.size == 0 && tree_text(who, "session").size > 0) {
-        group = text_format(work->arena, "%.*s %.*s", TEXT_OF(tree_text(who, "session")),
-            TEXT_OF(tree_text(who, "user")));
+    if (group.size == 0 && GET_TEXT(who, Author.session).size > 0) {
+        group = text_format(work->arena, "%.*s %.*s", TEXT_OF(GET_TEXT(who, Author.session)),
+            TEXT_OF(GET_TEXT(who, Author.user)));
     }
     return text_format(work->arena, "%.*s %lld %.*s", TEXT_OF(namespace),
-        group.size > 0 ? 0 : (long long)tree_int(who, "entry"), TEXT_OF(group));
+        group.size > 0 ? 0 : (long long)GET_INT(who, Author.entry), TEXT_OF(group));
 }
 
 static bool is_change(const struct doc *item, const char *change)
 {
-    return text_is(tree_text(item, "change"), change);
+    return TEXT_IS(item, Change.change, change);
 }
 
 bool query_renames_may_involve(struct tree *work, const struct doc *item)
@@ -138,9 +139,9 @@ bool query_renames_may_involve(struct tree *work, const struct doc *item)
     struct renames renames = {0};
 
     if (!is_change(item, "changed")) {
-        return renames_is_generated(tree_at(item, "object"));
+        return renames_is_generated(GET(item, Change.object));
     }
-    renames_add(&renames, work, bytes_of_string(""), tree_at(item, "fields"));
+    renames_add(&renames, work, bytes_of_string(""), GET(item, Change.fields));
     return renames.count > 0;
 }
 
@@ -153,7 +154,7 @@ void query_renames_mark(
 
     FOR_EACH (item, items) {
         if (is_change(item, "changed")) {
-            renames_add(&renames, &work, scope_of(&work, start, item), tree_at(item, "fields"));
+            renames_add(&renames, &work, scope_of(&work, start, item), GET(item, Change.fields));
         }
     }
     tree->err = tree->err != ERR_OK ? tree->err : work.err;
@@ -161,7 +162,7 @@ void query_renames_mark(
         struct doc *item = &items->elements[i];
         struct rename *rename =
             is_change(item, "created") && is_as_created(item)
-                ? renames_find(&renames, scope_of(&work, start, item), tree_at(item, "object"))
+                ? renames_find(&renames, scope_of(&work, start, item), GET(item, Change.object))
                 : NULL;
 
         if (rename != NULL) {
@@ -173,9 +174,9 @@ void query_renames_mark(
         const struct bytes scope = scope_of(&work, start, item);
 
         if (is_change(item, "deleted")) {
-            renames_mark_deletion(&renames, tree, scope, tree_at(item, "object"), item);
+            renames_mark_deletion(&renames, tree, scope, GET(item, Change.object), item);
         } else if (is_change(item, "changed")) {
-            renames_mark_fields(&renames, tree, scope, tree_member(item, "fields"));
+            renames_mark_fields(&renames, tree, scope, tree_member(item, KEY_OF(Change.fields)));
         }
     }
 }

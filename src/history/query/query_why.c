@@ -10,7 +10,7 @@
 #include "history/query/endpoint_edits.h"
 #include "history/query/query_deletion.h"
 #include "history/replay/entries/command_body.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/command.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
@@ -219,7 +219,7 @@ static void set_manager(
         }
     }
     if (newest != NULL) {
-        tree_set(chain->tree, step, "manager",
+        SET_FIELD(chain->tree, step, WhyStep.manager,
             tree_copy_text(chain->tree, GET_TEXT(newest, ManagedFieldsEntry.manager)));
     }
 }
@@ -337,10 +337,10 @@ static enum err on_change(void *data, const struct past_change *change)
     }
     end = follow(chain, change, &step);
     if (chain->is_inferred) {
-        tree_set(chain->tree, &step, "inferred", doc_bool(true));
+        SET_FIELD(chain->tree, &step, WhyStep.inferred, doc_bool(true));
     }
     if (end != NULL) {
-        tree_set(chain->tree, &step, "end", doc_text(end));
+        SET_FIELD(chain->tree, &step, WhyStep.end, doc_text(end));
     }
     tree_append(chain->tree, &chain->steps, step);
     chain->is_found = true;
@@ -391,7 +391,7 @@ static enum err visit_target(struct causal_chain *chain)
     }
     if (target->from != NO_STEP && chain->tree->err == ERR_OK) {
         CHECK((uint32_t)target->from < chain->steps.count);
-        tree_set(chain->tree, &chain->steps.elements[target->from], "end",
+        SET_FIELD(chain->tree, &chain->steps.elements[target->from], WhyStep.end,
             doc_text(chain->is_hidden ? "hidden" : "kept"));
     }
     return err == ERR_GONE || err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -399,7 +399,7 @@ static enum err visit_target(struct causal_chain *chain)
 
 static int64_t entry_of(const struct doc *step)
 {
-    return tree_int(doc_get(step, bytes_of_string("who")), "entry");
+    return GET_INT(step, WhyStep.who.entry);
 }
 
 static int compare_steps(const void *a, const void *b)
@@ -444,9 +444,9 @@ enum err query_why_run_cached(const struct history_query *history_query,
         return err != ERR_OK ? err : ERR_NOT_FOUND;
     }
     qsort(chain.steps.elements, chain.steps.count, sizeof *chain.steps.elements, compare_steps);
-    tree_set(&tree, &answer, "steps", chain.steps);
+    SET_FIELD(&tree, &answer, WhyResult.steps, chain.steps);
     if (chain.count == QUERY_WHY_MAX) {
-        tree_set(&tree, &answer, "more", doc_bool(true));
+        SET_FIELD(&tree, &answer, WhyResult.more, doc_bool(true));
     }
     *out_result = answer;
     return tree.err;

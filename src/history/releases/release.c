@@ -5,6 +5,7 @@
 #include "base/text_match.h"
 #include "base/timestamp.h"
 #include "history/releases/commit_link.h"
+#include "schema/history/history_field.h"
 
 #define APPLY "apply:"
 
@@ -107,10 +108,10 @@ static struct doc describe_point(struct tree *tree, uint64_t revision, uint64_t 
     char time[TIMESTAMP_SIZE + 1];
     struct doc point = doc_object();
 
-    tree_set(tree, &point, "revision", doc_uint(revision));
+    SET_FIELD(tree, &point, HistoryPoint.revision, doc_uint(revision));
     if (time_ms != 0) {
         timestamp_write(time_ms < TIMESTAMP_MS_MAX ? time_ms : TIMESTAMP_MS_MAX, time);
-        set_text(tree, &point, "time", bytes_of_string(time));
+        set_text(tree, &point, KEY_OF(HistoryPoint.time), bytes_of_string(time));
     }
     return point;
 }
@@ -129,27 +130,31 @@ struct doc release_describe(struct tree *tree, const struct release *release)
         [RELEASE_ABANDONED] = "abandoned"};
     struct doc result = doc_object();
 
-    set_text(tree, &result, "id", release_format(release, RELEASE_EXACT, tree->arena));
-    set_text(tree, &result, "title", release_format(release, RELEASE_SHORT, tree->arena));
-    tree_set(tree, &result, "tool",
+    set_text(
+        tree, &result, KEY_OF(Release.id), release_format(release, RELEASE_EXACT, tree->arena));
+    set_text(
+        tree, &result, KEY_OF(Release.title), release_format(release, RELEASE_SHORT, tree->arena));
+    SET_FIELD(tree, &result, Release.tool,
         doc_text(release->tool == GITOPS_NONE ? "apply" : gitops_tracking_word(release->tool)));
-    set_text(tree, &result, "namespace", release->namespace);
-    set_text(tree, &result, "name", release->name);
-    set_text(tree, &result, "version", release->version);
-    set_text(tree, &result, "previous", release->previous);
-    tree_set(tree, &result, "action", doc_text(actions[release->action]));
-    tree_set(tree, &result, "result", doc_text(results[release->result]));
-    set_text(tree, &result, "repository", release->repository);
-    set_text(tree, &result, "link", release->link);
-    set_text(tree, &result, "user", release->user);
-    set_text(tree, &result, "initiator", release->initiator);
-    set_text(tree, &result, "requester", release->requester);
-    set_flag(tree, &result, "automated", release->is_automated);
-    set_flag(tree, &result, "repeat", release->is_repeat);
-    set_flag(tree, &result, "truncated", release->is_truncated);
-    tree_set(tree, &result, "start", describe_point(tree, release->first, release->first_ms));
+    set_text(tree, &result, KEY_OF(Release.namespace), release->namespace);
+    set_text(tree, &result, KEY_OF(Release.name), release->name);
+    set_text(tree, &result, KEY_OF(Release.version), release->version);
+    set_text(tree, &result, KEY_OF(Release.previous), release->previous);
+    SET_FIELD(tree, &result, Release.action, doc_text(actions[release->action]));
+    SET_FIELD(tree, &result, Release.result, doc_text(results[release->result]));
+    set_text(tree, &result, KEY_OF(Release.repository), release->repository);
+    set_text(tree, &result, KEY_OF(Release.link), release->link);
+    set_text(tree, &result, KEY_OF(Release.user), release->user);
+    set_text(tree, &result, KEY_OF(Release.initiator), release->initiator);
+    set_text(tree, &result, KEY_OF(Release.requester), release->requester);
+    set_flag(tree, &result, KEY_OF(Release.automated), release->is_automated);
+    set_flag(tree, &result, KEY_OF(Release.repeat), release->is_repeat);
+    set_flag(tree, &result, KEY_OF(Release.truncated), release->is_truncated);
+    SET_FIELD(
+        tree, &result, Release.start, describe_point(tree, release->first, release->first_ms));
     if (release->last != 0) {
-        tree_set(tree, &result, "end", describe_point(tree, release->last, release->last_ms));
+        SET_FIELD(
+            tree, &result, Release.end, describe_point(tree, release->last, release->last_ms));
     }
     return result;
 }

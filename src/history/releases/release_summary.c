@@ -7,23 +7,27 @@
 #include "base/text_match.h"
 #include "base/utf8.h"
 #include "history/diff/diff.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum { LINE_SIZE = 90 /* From which the line names no further change. */, DIGEST_SHOWN = 12 };
 enum { DIGEST_SIZE_MIN = 8 };
 
 static const struct {
-    const char *key, *one, *many;
+    field_id count, list;
+    const char *one, *many;
 } parts[] = {
-    [RELEASE_SUMMARY_IMAGES] = {"images"},
-    [RELEASE_SUMMARY_SETTINGS] = {"settings"},
-    [RELEASE_SUMMARY_METADATA] = {"metadata"},
-    [RELEASE_SUMMARY_CREATED] = {"created", "created", "created"},
-    [RELEASE_SUMMARY_DELETED] = {"deleted", "deleted", "deleted"},
-    [RELEASE_SUMMARY_VERSION_LABELS] = {"versionLabels", "version label", "version labels"},
-    [RELEASE_SUMMARY_CHECKSUMS] = {"checksums", "checksum", "checksums"},
-    [RELEASE_SUMMARY_HOOKS] = {"hooks", "hook", "hooks"},
-    [RELEASE_SUMMARY_OBJECTS] = {"objects"},
+    [RELEASE_SUMMARY_IMAGES] = {FIELD(ReleaseCounts.images), FIELD(ReleaseSummary.images)},
+    [RELEASE_SUMMARY_SETTINGS] = {FIELD(ReleaseCounts.settings), FIELD(ReleaseSummary.settings)},
+    [RELEASE_SUMMARY_METADATA] = {FIELD(ReleaseCounts.metadata), FIELD(ReleaseSummary.metadata)},
+    [RELEASE_SUMMARY_CREATED] = {FIELD(ReleaseCounts.created), FIELD(ReleaseSummary.created),
+        "created", "created"},
+    [RELEASE_SUMMARY_DELETED] = {FIELD(ReleaseCounts.deleted), FIELD(ReleaseSummary.deleted),
+        "deleted", "deleted"},
+    [RELEASE_SUMMARY_VERSION_LABELS] = {FIELD(ReleaseCounts.versionLabels), 0, "version label",
+        "version labels"},
+    [RELEASE_SUMMARY_CHECKSUMS] = {FIELD(ReleaseCounts.checksums), 0, "checksum", "checksums"},
+    [RELEASE_SUMMARY_HOOKS] = {FIELD(ReleaseCounts.hooks), 0, "hook", "hooks"},
+    [RELEASE_SUMMARY_OBJECTS] = {FIELD(ReleaseCounts.objects)},
 };
 
 static bool has_key(struct bytes path, const char *map, const char *const *keys)
@@ -140,9 +144,9 @@ static void add(struct release_summary *summary, struct tree *tree, enum release
 
     if (has_room(summary, part) && tree->err == ERR_OK) {
         tree->err = doc_copy(object, tree->arena, &copy);
-        tree_set(tree, &entry, "object", copy);
+        SET_FIELD(tree, &entry, ReleaseSummaryItem.object, copy);
         if (text.size > 0) {
-            tree_set(tree, &entry, "text", tree_copy_text(tree, text));
+            SET_FIELD(tree, &entry, ReleaseSummaryItem.text, tree_copy_text(tree, text));
         }
         summary->lists[part] = summary->counts[part] > 0 ? summary->lists[part] : doc_array();
         tree_append(tree, &summary->lists[part], entry);
@@ -169,20 +173,23 @@ static bool add_to_set(struct doc *set, struct tree *tree, struct bytes key)
 void release_summary_add(struct release_summary *summary, struct tree *tree, struct tree *work,
     const struct doc *item, bool is_hook)
 {
-    const struct doc *object = tree_at(item, "object"), *renamed = tree_at(item, "renamed");
-    const struct doc *fields = tree_at(renamed != NULL ? renamed : item, "fields");
-    const struct bytes change = tree_text(item, "change"), none = {0};
+    const struct doc *object = GET(item, Change.object), *renamed = GET(item, Change.renamed);
+    const struct doc *fields =
+        renamed != NULL ? GET(renamed, Rename.fields) : GET(item, Change.fields);
+    const struct bytes change = GET_TEXT(item, Change.change), none = {0};
 
-    if (tree_at(item, "renamedTo") != NULL) {
+    if (HAS(item, Change.renamedTo)) {
         return;
     }
     if (add_to_set(&summary->seen, tree,
-            text_format(work->arena, "%.*s/%.*s/%.*s", TEXT_OF(tree_text(object, "type")),
-                TEXT_OF(tree_text(object, "namespace")), TEXT_OF(tree_text(object, "name"))))) {
+            text_format(work->arena, "%.*s/%.*s/%.*s",
+                TEXT_OF(GET_TEXT(object, HistoryObject.type)),
+                TEXT_OF(GET_TEXT(object, HistoryObject.namespace)),
+                TEXT_OF(GET_TEXT(object, HistoryObject.name))))) {
         summary->counts[is_hook ? RELEASE_SUMMARY_HOOKS : RELEASE_SUMMARY_OBJECTS]++;
     }
     if (is_hook) {
-        (void)add_to_set(&summary->hook_types, tree, tree_text(object, "type"));
+        (void)add_to_set(&summary->hook_types, tree, GET_TEXT(object, HistoryObject.type));
     }
     if (is_hook && !text_is(change, "changed")) {
         return;
@@ -201,8 +208,9 @@ void release_summary_add(struct release_summary *summary, struct tree *tree, str
 
         if (diff_read_field(&fields->elements[i - 1], &field)) {
             const enum release_summary_part part =
-                tree_is_true(&fields->elements[i - 1], "followsRename") ? RELEASE_SUMMARY_CHECKSUMS
-                                                                        : part_of(&field);
+                GET_BOOL(&fields->elements[i - 1], FieldChange.followsRename)
+                    ? RELEASE_SUMMARY_CHECKSUMS
+                    : part_of(&field);
 
             /* Argo CD adds and removes finalizers of its hooks. */
             if (!is_hook || part <= RELEASE_SUMMARY_SETTINGS) {
@@ -231,13 +239,13 @@ static struct bytes name_fields(
 
     for (int part = RELEASE_SUMMARY_IMAGES; part <= RELEASE_SUMMARY_METADATA; part++) {
         more += summary->counts[part];
-        FOR_EACH (entry, doc_get(result, bytes_of_string(parts[part].key))) {
-            const struct bytes text = tree_text(entry, "text");
+        FOR_EACH (entry, field_get(result, parts[part].list)) {
+            const struct bytes text = GET_TEXT(entry, ReleaseSummaryItem.text);
             const struct doc shown =
                 part == RELEASE_SUMMARY_IMAGES
                     ? doc_string(text)
                     : tree_format(tree, "%.*s: %.*s",
-                          TEXT_OF(tree_text(tree_at(entry, "object"), "name")), TEXT_OF(text));
+                          TEXT_OF(GET_TEXT(entry, ReleaseSummaryItem.object.name)), TEXT_OF(text));
 
             if (tree_has(&named, &shown)) {
                 more--;
@@ -276,13 +284,13 @@ struct doc release_summary_finish(const struct release_summary *summary, struct 
         for (uint32_t i = tree_count(&summary->lists[part]); i > 0; i--) {
             tree_append(tree, &list, summary->lists[part].elements[i - 1]);
         }
-        tree_set(tree, &result, parts[part].key, list);
+        field_put(tree, &result, parts[part].list, list);
     }
     line = name_fields(summary, tree, &result);
     for (int part = 0; part < RELEASE_SUMMARY_PARTS; part++) {
         const uint32_t count = summary->counts[part];
 
-        tree_set(tree, &counts, parts[part].key, doc_uint(count));
+        field_put(tree, &counts, parts[part].count, doc_uint(count));
         if (count > 0 && parts[part].one != NULL) {
             line = join(tree, line,
                 text_format(
@@ -292,8 +300,8 @@ struct doc release_summary_finish(const struct release_summary *summary, struct 
     if (summary->counts[RELEASE_SUMMARY_HOOKS] > 0) {
         line = text_format(tree->arena, "%.*s (%.*s)", TEXT_OF(line), TEXT_OF(types));
     }
-    tree_set(tree, &result, "counts", counts);
-    tree_set(
-        tree, &result, "text", line.size > 0 ? doc_string(line) : doc_text("no changes listed"));
+    SET_FIELD(tree, &result, ReleaseSummary.counts, counts);
+    SET_FIELD(tree, &result, ReleaseSummary.text,
+        line.size > 0 ? doc_string(line) : doc_text("no changes listed"));
     return result;
 }

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/utf8.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "schema/tree.h"
 
 #define ALERT_NAME "ReckonIncident"
@@ -52,49 +52,52 @@ bool incident_alerts_check_labels(struct bytes labels)
 /* Format an object's name, such as "deployment/web -n shop". */
 static struct bytes name_of(struct tree *tree, const struct doc *object)
 {
-    const struct bytes namespace = tree_text(object, "namespace");
+    const struct bytes namespace = GET_TEXT(object, HistoryObject.namespace);
 
-    return text_format(tree->arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(object, "type")),
-        TEXT_OF(tree_text(object, "name")), namespace.size > 0 ? " -n " : "", TEXT_OF(namespace));
+    return text_format(tree->arena, "%.*s/%.*s%s%.*s",
+        TEXT_OF(GET_TEXT(object, HistoryObject.type)),
+        TEXT_OF(GET_TEXT(object, HistoryObject.name)), namespace.size > 0 ? " -n " : "",
+        TEXT_OF(namespace));
 }
 
 /* Alert recipients are not subject to RBAC, so an alert names the changed field but not its
  * value. */
 static struct doc make_annotations(struct tree *tree, const struct doc *incident)
 {
-    const struct doc *cause = tree_at(incident, "cause"), *who = tree_at(cause, "who"),
-                     *affected = tree_at(incident, "affected"),
-                     *fix = tree_at(incident, "release.fix");
-    const struct bytes field = tree_text(cause, "field");
+    const struct doc *cause = GET(incident, Incident.cause), *who = GET(cause, IncidentCause.who),
+                     *affected = GET(incident, Incident.affected),
+                     *fix = GET(incident, Incident.release.fix);
+    const struct bytes field = GET_TEXT(cause, IncidentCause.field);
     struct bytes names = bytes_of_string("");
     struct doc annotations = doc_object();
 
     tree_set(tree, &annotations, "summary",
-        tree_format(tree, "%.*s: %.*s", TEXT_OF(name_of(tree, tree_at(incident, "workload"))),
-            TEXT_OF(tree_text(incident, "symptom"))));
-    tree_set_some(tree, &annotations, "description", tree_text(incident, "explanation"));
-    tree_set_some(tree, &annotations, "incident", tree_text(incident, "id"));
+        tree_format(tree, "%.*s: %.*s", TEXT_OF(name_of(tree, GET(incident, Incident.workload))),
+            TEXT_OF(GET_TEXT(incident, Incident.symptom))));
+    tree_set_some(tree, &annotations, "description", GET_TEXT(incident, Incident.explanation));
+    tree_set_some(tree, &annotations, "incident", GET_TEXT(incident, Incident.id));
     if (cause != NULL) {
         tree_set(tree, &annotations, "cause",
             tree_format(tree, "%.*s %.*s by %.*s at revision %lld%s%.*s",
-                TEXT_OF(name_of(tree, tree_at(cause, "object"))),
-                TEXT_OF(tree_text(cause, "change")), TEXT_OF(tree_text(who, "user")),
-                (long long)tree_int(who, "revision"), field.size > 0 ? ": " : "", TEXT_OF(field)));
+                TEXT_OF(name_of(tree, GET(cause, IncidentCause.object))),
+                TEXT_OF(GET_TEXT(cause, IncidentCause.change)), TEXT_OF(GET_TEXT(who, Author.user)),
+                (long long)GET_INT(who, Author.revision), field.size > 0 ? ": " : "",
+                TEXT_OF(field)));
     }
-    tree_set_some(tree, &annotations, "confidence", tree_text(incident, "confidence"));
-    tree_set_some(tree, &annotations, "release", tree_text(tree_at(incident, "release"), "name"));
-    if (!tree_is_true(fix, "hasValues")) {
-        tree_set_some(tree, &annotations, "fix", tree_text(fix, "command"));
-        tree_set_some(tree, &annotations, "fix_then", tree_text(fix, "then"));
+    tree_set_some(tree, &annotations, "confidence", GET_TEXT(incident, Incident.confidence));
+    tree_set_some(tree, &annotations, "release", GET_TEXT(incident, Incident.release.name));
+    if (!GET_BOOL(fix, IncidentFix.hasValues)) {
+        tree_set_some(tree, &annotations, "fix", GET_TEXT(fix, IncidentFix.command));
+        tree_set_some(tree, &annotations, "fix_then", GET_TEXT(fix, IncidentFix.then));
     }
-    tree_set_some(tree, &annotations, "suspend", tree_text(tree_at(cause, "gitops"), "suspend"));
-    tree_set_some(tree, &annotations, "undo", tree_text(tree_at(cause, "undo"), "command"));
-    tree_set_some(tree, &annotations, "undo_then", tree_text(tree_at(cause, "undo"), "then"));
-    tree_set_some(tree, &annotations, "warning", tree_text(cause, "warning"));
+    tree_set_some(tree, &annotations, "suspend", GET_TEXT(cause, IncidentCause.gitops.suspend));
+    tree_set_some(tree, &annotations, "undo", GET_TEXT(cause, IncidentCause.undo.command));
+    tree_set_some(tree, &annotations, "undo_then", GET_TEXT(cause, IncidentCause.undo.then));
+    tree_set_some(tree, &annotations, "warning", GET_TEXT(cause, IncidentCause.warning));
     for (uint32_t i = 0; i < tree_count(affected) && i <= AFFECTED_MAX; i++) {
-        const struct bytes name = i < AFFECTED_MAX
-                                      ? name_of(tree, tree_at(&affected->elements[i], "workload"))
-                                      : bytes_of_string("and more");
+        const struct bytes name =
+            i < AFFECTED_MAX ? name_of(tree, GET(&affected->elements[i], IncidentSymptom.workload))
+                             : bytes_of_string("and more");
 
         names = text_format(
             tree->arena, "%.*s%s%.*s", TEXT_OF(names), i > 0 ? ", " : "", TEXT_OF(name));
@@ -105,7 +108,7 @@ static struct doc make_annotations(struct tree *tree, const struct doc *incident
 
 static struct doc make_alert(struct tree *tree, const struct doc *incident, struct bytes extra)
 {
-    const struct doc *workload = tree_at(incident, "workload");
+    const struct doc *workload = GET(incident, Incident.workload);
     const struct bytes identity[] = {name_of(tree, workload), extra};
     struct doc alert = doc_object(), labels = doc_object();
     char fingerprint[2 * FINGERPRINT_SIZE];
@@ -113,10 +116,10 @@ static struct doc make_alert(struct tree *tree, const struct doc *incident, stru
     struct bytes name, value;
 
     tree_set(tree, &labels, "alertname", doc_text(ALERT_NAME));
-    tree_set_some(tree, &labels, "namespace", tree_text(workload, "namespace"));
+    tree_set_some(tree, &labels, "namespace", GET_TEXT(workload, HistoryObject.namespace));
     tree_set(tree, &labels, "workload",
-        tree_format(tree, "%.*s/%.*s", TEXT_OF(tree_text(workload, "type")),
-            TEXT_OF(tree_text(workload, "name"))));
+        tree_format(tree, "%.*s/%.*s", TEXT_OF(GET_TEXT(workload, HistoryObject.type)),
+            TEXT_OF(GET_TEXT(workload, HistoryObject.name))));
     tree_set(tree, &labels, "severity", doc_text("warning"));
     while (text_next(&extra, ',', &value) && text_next(&value, '=', &name)) {
         tree_set_bytes(tree, &labels, name, doc_string(value));
@@ -127,7 +130,7 @@ static struct doc make_alert(struct tree *tree, const struct doc *incident, stru
     tree_set(tree, &alert, "generatorURL", doc_text(""));
     tree_set(tree, &alert, "fingerprint",
         tree_copy_text(tree, bytes_of(fingerprint, sizeof fingerprint)));
-    tree_set_some(tree, &alert, "startsAt", tree_text(tree_at(incident, "start"), "time"));
+    tree_set_some(tree, &alert, "startsAt", GET_TEXT(incident, Incident.start.time));
     return alert;
 }
 
@@ -160,7 +163,7 @@ static void fire(struct tree *tree, struct incident_alerts *next, struct doc *pr
     struct doc known = take(previous, "fingerprint", tree_at(&alert, "fingerprint"));
 
     if (known.type == DOC_NULL) {
-        known = take(previous, "annotations.incident", tree_at(incident, "id"));
+        known = take(previous, "annotations.incident", GET(incident, Incident.id));
     }
     if (known.type != DOC_NULL) {
         alert = tree_shallow(tree, &known);
@@ -179,10 +182,11 @@ enum err incident_alerts_update(
     struct incident_alerts *alerts, const struct doc *result, struct bytes labels)
 {
     AUTO(arena_deinit) struct arena scratch = {.size_max = ARENA_MAX};
-    const struct doc *incidents = tree_at(result, "items"), *to = tree_at(result, "to");
+    const struct doc *incidents = GET(result, IncidentsResult.items),
+                     *to = GET(result, IncidentsResult.to);
     struct incident_alerts next = {.arena.size_max = ARENA_MAX,
         .items = doc_array(),
-        .revision = tree_int(to, "revision"),
+        .revision = GET_INT(to, HistoryPoint.revision),
         .total = alerts->total,
         .has_news = alerts->has_news};
     struct tree tree = {.arena = &scratch};
@@ -191,10 +195,10 @@ enum err incident_alerts_update(
     for (uint32_t i = 0; tree.err == ERR_OK && i < tree_count(incidents); i++) {
         const struct doc *incident = &incidents->elements[i];
 
-        if (tree_at(incident, "end") == NULL) {
+        if (!HAS(incident, Incident.end)) {
             fire(&tree, &next, &previous, incident, labels);
         } else if (alerts->revision > 0 &&
-                   tree_int(tree_at(incident, "start"), "revision") > alerts->revision) {
+                   GET_INT(incident, Incident.start.revision) > alerts->revision) {
             next.total++;
         }
     }
@@ -204,7 +208,7 @@ enum err incident_alerts_update(
         if (is_firing(&alert)) {
             next.has_news = true;
             tree_set(&tree, &alert, "status", doc_text("resolved"));
-            tree_set_some(&tree, &alert, "endsAt", tree_text(to, "time"));
+            tree_set_some(&tree, &alert, "endsAt", GET_TEXT(to, HistoryPoint.time));
         }
         tree_append(&tree, &next.items, alert);
     }

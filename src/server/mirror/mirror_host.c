@@ -10,7 +10,7 @@
 #include "base/timestamp.h"
 #include "base/trace.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
@@ -31,11 +31,13 @@ static void set_delay(struct mirror_host *host, uint64_t delay_ms, bool has_audi
     const uint64_t seconds = (delay_ms + 999) / 1000;
 
     host->delay_ms = delay_ms;
-    if (seconds > (uint64_t)tree_int(&host->status.fields, "longestDelaySeconds")) {
-        mirror_status_set(&host->status, "longestDelaySeconds", doc_uint(seconds));
+    if (seconds > (uint64_t)GET_INT(&host->status.fields, MirrorStatus.longestDelaySeconds)) {
+        mirror_status_set(
+            &host->status, KEY_OF(MirrorStatus.longestDelaySeconds), doc_uint(seconds));
     }
-    mirror_status_set(&host->status, "authors", doc_text(has_audit ? "audit" : "fieldManager"));
-    mirror_status_set(&host->status, "delaySeconds", doc_uint(seconds));
+    mirror_status_set(&host->status, KEY_OF(MirrorStatus.authors),
+        doc_text(has_audit ? "audit" : "fieldManager"));
+    mirror_status_set(&host->status, KEY_OF(MirrorStatus.delaySeconds), doc_uint(seconds));
 }
 
 /* -- Discovery --------------------------------------------------------------------------------- */
@@ -149,7 +151,7 @@ static void on_identified(void *data, const struct api_outcome *outcome)
 {
     struct mirror_host *host = data;
     struct bytes uid = GET_TEXT(outcome->doc, Object.metadata.uid);
-    struct bytes known = tree_text(&host->status.fields, "cluster");
+    struct bytes known = GET_TEXT(&host->status.fields, MirrorStatus.cluster);
     struct error error = {0};
 
     host->request = NULL;
@@ -165,9 +167,10 @@ static void on_identified(void *data, const struct api_outcome *outcome)
         return;
     }
     if (uid.size > 0) {
-        mirror_status_set(&host->status, "cluster", doc_string(uid));
+        mirror_status_set(&host->status, KEY_OF(MirrorStatus.cluster), doc_string(uid));
     }
-    mirror_status_set(&host->status, "server", doc_text(host->options.settings->server));
+    mirror_status_set(
+        &host->status, KEY_OF(MirrorStatus.server), doc_text(host->options.settings->server));
     if (api_resources_create(
             host->options.settings->client, on_discovered, host, &host->discovery) != ERR_OK) {
         retry_discovery(host, "out of memory");
@@ -202,7 +205,7 @@ static void on_settled(void *data)
 static void count_audit_events(struct mirror_host *host)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = NAMES_MAX};
-    const struct doc *known = tree_at(&host->status.fields, "auditEvents");
+    const struct doc *known = GET(&host->status.fields, MirrorStatus.auditEvents);
     const uint64_t now_ms = env_wall_ms(host->options.env);
     struct mirror_audit *audit = &host->audit;
     struct tree tree = {.arena = &arena};
@@ -212,14 +215,14 @@ static void count_audit_events(struct mirror_host *host)
     if (audit->unreadable + audit->unmatched == 0 || now_ms - host->counted_ms < COUNT_MS) {
         return;
     }
-    tree_set(&tree, &counts, "unreadable",
-        doc_uint((uint64_t)tree_int(known, "unreadable") + audit->unreadable));
-    tree_set(&tree, &counts, "unmatched",
-        doc_uint((uint64_t)tree_int(known, "unmatched") + audit->unmatched));
+    SET_FIELD(&tree, &counts, MirrorAuditCounts.unreadable,
+        doc_uint((uint64_t)GET_INT(known, MirrorAuditCounts.unreadable) + audit->unreadable));
+    SET_FIELD(&tree, &counts, MirrorAuditCounts.unmatched,
+        doc_uint((uint64_t)GET_INT(known, MirrorAuditCounts.unmatched) + audit->unmatched));
     if (tree.err == ERR_OK) {
         audit->unreadable = audit->unmatched = 0;
         host->counted_ms = now_ms;
-        mirror_status_set(&host->status, "auditEvents", counts);
+        mirror_status_set(&host->status, KEY_OF(MirrorStatus.auditEvents), counts);
         mirror_host_wake(host);
     }
 }
@@ -248,7 +251,7 @@ static enum err begin_status(struct mirror_host *host)
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
         return err;
     }
-    delay_ms = (uint64_t)tree_int(&stored, "delaySeconds") * 1000;
+    delay_ms = (uint64_t)GET_INT(&stored, MirrorStatus.delaySeconds) * 1000;
     if (err == ERR_OK) {
         uint64_t stopped_ms = settings->stopped_ms != 0 && settings->stopped_ms < now_ms
                                   ? settings->stopped_ms
@@ -258,13 +261,15 @@ static enum err begin_status(struct mirror_host *host)
             bytes_of(NULL, 0), "the mirror was not running");
     } else {
         timestamp_write_ms(now_ms, now);
-        mirror_status_set(&host->status, "server", doc_text(settings->server));
-        mirror_status_set(&host->status, "since", doc_text(now));
+        mirror_status_set(&host->status, KEY_OF(MirrorStatus.server), doc_text(settings->server));
+        mirror_status_set(&host->status, KEY_OF(MirrorStatus.since), doc_text(now));
         mirror_status_open_gap(&host->status, now_ms, bytes_of(NULL, 0), "the first sync");
     }
-    mirror_status_set(&host->status, "secrets", doc_bool(settings->keeps_secrets));
-    mirror_status_set(&host->status, "withoutSecrets", doc_bool(settings->skips_secrets));
-    if (text_is(tree_text(&stored, "authors"), "audit")) {
+    mirror_status_set(
+        &host->status, KEY_OF(MirrorStatus.secrets), doc_bool(settings->keeps_secrets));
+    mirror_status_set(
+        &host->status, KEY_OF(MirrorStatus.withoutSecrets), doc_bool(settings->skips_secrets));
+    if (TEXT_IS(&stored, MirrorStatus.authors, "audit")) {
         set_delay(host, delay_ms, true);
     } else {
         set_delay(host, ORDER_DELAY_MS, false);

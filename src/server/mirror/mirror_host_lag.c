@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
+#include "schema/history/history_field.h"
 
 enum {
     SILENCE_MS = 10000, /* A source that has sent nothing for this long is probed. */
@@ -104,7 +105,7 @@ void mirror_host_check_lag(void *data)
         const uint64_t recorded_ms = now_ms - host->delay_ms - MIRROR_TIMING_LATE_MS;
 
         timestamp_write_ms(current_ms < recorded_ms ? current_ms : recorded_ms, text);
-        mirror_status_set(&host->status, "currentUntil", doc_text(text));
+        mirror_status_set(&host->status, KEY_OF(MirrorStatus.currentUntil), doc_text(text));
         host->published_ms = now_ms;
         mirror_host_wake(host);
     }

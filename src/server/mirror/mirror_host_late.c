@@ -9,6 +9,7 @@
 #include "base/timestamp.h"
 #include "history/mirror/late_authors.h"
 #include "history/replay/authors/authorship.h"
+#include "schema/history/history_field.h"
 #include "server/mirror/mirror_manager.h"
 #include "state/mirror.h"
 
@@ -88,8 +89,8 @@ static enum err queue_batch(
 enum err mirror_host_store_audit(
     struct mirror_host *host, const struct doc *records, struct arena *arena)
 {
-    uint64_t since_ms = mirror_time_ms(&host->status.fields, "since");
-    uint64_t until_ms = mirror_time_ms(&host->status.fields, "auditLogUntil");
+    uint64_t since_ms = mirror_time_ms(&host->status.fields, KEY_OF(MirrorStatus.since));
+    uint64_t until_ms = mirror_time_ms(&host->status.fields, KEY_OF(MirrorStatus.auditLogUntil));
     uint64_t latest_ms =
         mirror_skew_latest(&host->skew, env_wall_ms(host->options.env)) + OVERLAP_MS;
     char until[TIMESTAMP_MS_SIZE + 1];
@@ -120,7 +121,7 @@ enum err mirror_host_store_audit(
     }
     if (batches.count > 0) {
         timestamp_write_ms(until_ms, until);
-        mirror_status_set(&host->status, "auditLogUntil", doc_text(until));
+        mirror_status_set(&host->status, KEY_OF(MirrorStatus.auditLogUntil), doc_text(until));
         mirror_host_wake(host);
     }
     return tree.err;

@@ -10,7 +10,7 @@
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_doc.h"
 
 enum {
@@ -154,7 +154,7 @@ static bool is_optional(const struct followed *followed)
 
 static void set_without_secrets(struct mirror_host *host, bool is_without)
 {
-    mirror_status_set(&host->status, "withoutSecrets", doc_bool(is_without));
+    mirror_status_set(&host->status, KEY_OF(MirrorStatus.withoutSecrets), doc_bool(is_without));
     mirror_host_wake(host);
 }
 

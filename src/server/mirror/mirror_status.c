@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/utf8.h"
+#include "schema/history/history_field.h"
 #include "schema/moment.h"
 #include "state/mirror.h"
 
@@ -39,7 +40,8 @@ static struct doc time_of(struct mirror_status *status, uint64_t time_ms)
 
 void mirror_status_init(struct mirror_status *status, const struct doc *stored)
 {
-    static const char *const derived[] = {"gaps", "problems", "rbacStaleSince", "staleSince"};
+    static const field_id derived[] = {FIELD(MirrorStatus.gaps), FIELD(MirrorStatus.problems),
+        FIELD(MirrorStatus.rbacStaleSince), FIELD(MirrorStatus.staleSince)};
 
     *status = (struct mirror_status){.fields = doc_object(),
         .gaps = doc_array(),
@@ -50,10 +52,10 @@ void mirror_status_init(struct mirror_status *status, const struct doc *stored)
     tree_init(&status->tree, &status->arena);
     if (stored != NULL) {
         status->fields = copy_of(status, stored);
-        status->gaps = copy_of(status, tree_at(stored, "gaps"));
+        status->gaps = copy_of(status, GET(stored, MirrorStatus.gaps));
     }
     for (size_t i = 0; i < sizeof derived / sizeof derived[0] && status->tree.err == ERR_OK; i++) {
-        (void)doc_object_remove(&status->fields, bytes_of_string(derived[i]));
+        (void)doc_object_remove(&status->fields, bytes_of_string(field_key(derived[i])));
     }
 }
 
@@ -85,18 +87,19 @@ static void set_member(
 void mirror_status_refuse(struct mirror_status *status, struct bytes resource, uint64_t since_ms)
 {
     (void)doc_object_remove(&status->resumed, resource);
-    if (doc_get(tree_at(&status->fields, "refused"), resource) == NULL) {
+    if (doc_get(GET(&status->fields, MirrorStatus.refused), resource) == NULL) {
         const struct doc since = time_of(status, since_ms);
 
-        set_member(
-            status, tree_object_in(&status->tree, &status->fields, "refused"), resource, since);
+        set_member(status,
+            tree_object_in(&status->tree, &status->fields, KEY_OF(MirrorStatus.refused)), resource,
+            since);
         status->is_changed = true;
     }
 }
 
 uint64_t mirror_status_resume(struct mirror_status *status, struct bytes resource)
 {
-    const struct doc *since = doc_get(tree_at(&status->fields, "refused"), resource);
+    const struct doc *since = doc_get(GET(&status->fields, MirrorStatus.refused), resource);
     struct moment moment;
 
     if (since == NULL || since->type != DOC_STRING ||
@@ -109,12 +112,12 @@ uint64_t mirror_status_resume(struct mirror_status *status, struct bytes resourc
 
 void mirror_status_forget_refusal(struct mirror_status *status, struct bytes resource)
 {
-    struct doc *refused = tree_member(&status->fields, "refused");
+    struct doc *refused = tree_member(&status->fields, KEY_OF(MirrorStatus.refused));
 
     if (refused != NULL && refused->type == DOC_OBJECT && doc_object_remove(refused, resource)) {
         status->is_changed = true;
         if (refused->count == 0) {
-            (void)doc_object_remove(&status->fields, bytes_of_string("refused"));
+            (void)doc_object_remove(&status->fields, KEY_BYTES(MirrorStatus.refused));
         }
     }
 }
@@ -122,7 +125,7 @@ void mirror_status_forget_refusal(struct mirror_status *status, struct bytes res
 /* The earliest refusal of roles or bindings; empty if there is none. */
 static struct bytes find_rbac_refusal(const struct mirror_status *status)
 {
-    const struct doc *refused = tree_at(&status->fields, "refused");
+    const struct doc *refused = GET(&status->fields, MirrorStatus.refused);
     struct bytes earliest = {0};
 
     for (uint32_t i = 0; i < tree_count(refused) && refused->type == DOC_OBJECT; i++) {
@@ -147,33 +150,33 @@ static struct doc *last_gap(const struct mirror_status *status)
 
 bool mirror_status_has_gap(const struct mirror_status *status)
 {
-    return last_gap(status) != NULL && tree_at(last_gap(status), "to") == NULL;
+    return last_gap(status) != NULL && !HAS(last_gap(status), MirrorGap.to);
 }
 
 static void merge_oldest(struct mirror_status *status)
 {
     struct doc *gaps = status->gaps.elements;
-    uint64_t first_ms = mirror_time_ms(&gaps[0], "from"),
-             next_ms = mirror_time_ms(&gaps[1], "from");
+    uint64_t first_ms = mirror_time_ms(&gaps[0], KEY_OF(MirrorGap.from)),
+             next_ms = mirror_time_ms(&gaps[1], KEY_OF(MirrorGap.from));
 
     CHECK(gaps != NULL);
-    tree_set(
-        &status->tree, &gaps[1], "from", time_of(status, first_ms < next_ms ? first_ms : next_ms));
-    tree_set(&status->tree, &gaps[1], "reason", doc_text("several old gaps"));
-    (void)doc_object_remove(&gaps[1], bytes_of_string("resources"));
+    SET_FIELD(&status->tree, &gaps[1], MirrorGap.from,
+        time_of(status, first_ms < next_ms ? first_ms : next_ms));
+    SET_FIELD(&status->tree, &gaps[1], MirrorGap.reason, doc_text("several old gaps"));
+    (void)doc_object_remove(&gaps[1], KEY_BYTES(MirrorGap.resources));
     memmove(gaps, gaps + 1, --status->gaps.count * sizeof *gaps);
 }
 
 static void add_resource(struct mirror_status *status, struct doc *gap, struct bytes resource)
 {
-    struct doc *resources = tree_member(gap, "resources");
+    struct doc *resources = tree_member(gap, KEY_OF(MirrorGap.resources));
     const struct doc name = doc_string(resource);
 
     if (resources == NULL || tree_has(resources, &name)) {
         return;
     }
     if (resource.size == 0 || resources->count == MIRROR_STATUS_RESOURCES_MAX) {
-        (void)doc_object_remove(gap, bytes_of_string("resources"));
+        (void)doc_object_remove(gap, KEY_BYTES(MirrorGap.resources));
     } else {
         tree_append(&status->tree, resources, text_of(status, resource));
     }
@@ -185,22 +188,24 @@ void mirror_status_open_gap(
 {
     struct doc *gap = last_gap(status), new_gap = doc_object();
 
-    if (gap == NULL || (!mirror_status_has_gap(status) && from_ms > mirror_time_ms(gap, "to"))) {
+    if (gap == NULL ||
+        (!mirror_status_has_gap(status) && from_ms > mirror_time_ms(gap, KEY_OF(MirrorGap.to)))) {
         if (status->gaps.count >= MIRROR_STATUS_GAPS_MAX) {
             merge_oldest(status);
         }
-        tree_set(&status->tree, &new_gap, "from", time_of(status, from_ms));
-        tree_set(&status->tree, &new_gap, "reason", text_of(status, bytes_of_string(reason)));
-        tree_set(&status->tree, &new_gap, "resources", doc_array());
+        SET_FIELD(&status->tree, &new_gap, MirrorGap.from, time_of(status, from_ms));
+        SET_FIELD(
+            &status->tree, &new_gap, MirrorGap.reason, text_of(status, bytes_of_string(reason)));
+        SET_FIELD(&status->tree, &new_gap, MirrorGap.resources, doc_array());
         tree_append(&status->tree, &status->gaps, new_gap);
         gap = last_gap(status);
     }
     if (status->tree.err != ERR_OK) {
         return;
     }
-    status->is_changed |= doc_object_remove(gap, bytes_of_string("to"));
-    if (from_ms < mirror_time_ms(gap, "from")) {
-        tree_set(&status->tree, gap, "from", time_of(status, from_ms));
+    status->is_changed |= doc_object_remove(gap, KEY_BYTES(MirrorGap.to));
+    if (from_ms < mirror_time_ms(gap, KEY_OF(MirrorGap.from))) {
+        SET_FIELD(&status->tree, gap, MirrorGap.from, time_of(status, from_ms));
         status->is_changed = true;
     }
     add_resource(status, gap, resource);
@@ -209,7 +214,7 @@ void mirror_status_open_gap(
 void mirror_status_close_gap(struct mirror_status *status, uint64_t to_ms)
 {
     if (mirror_status_has_gap(status)) {
-        tree_set(&status->tree, last_gap(status), "to", time_of(status, to_ms));
+        SET_FIELD(&status->tree, last_gap(status), MirrorGap.to, time_of(status, to_ms));
         status->is_changed = true;
     }
     for (uint32_t i = 0; i < status->resumed.count; i++) {
@@ -222,9 +227,9 @@ void mirror_status_add_gap(struct mirror_status *status, uint64_t from_ms, uint6
     struct bytes resource, const char *reason)
 {
     const bool was_open = mirror_status_has_gap(status);
-    const uint64_t to_ms = mirror_time_ms(last_gap(status), "to");
+    const uint64_t to_ms = mirror_time_ms(last_gap(status), KEY_OF(MirrorGap.to));
 
-    if (to_ms > now_ms && mirror_time_ms(last_gap(status), "from") <= from_ms) {
+    if (to_ms > now_ms && mirror_time_ms(last_gap(status), KEY_OF(MirrorGap.from)) <= from_ms) {
         add_resource(status, last_gap(status), resource);
         return;
     }
@@ -236,7 +241,8 @@ void mirror_status_add_gap(struct mirror_status *status, uint64_t from_ms, uint6
 
 uint64_t mirror_status_stale_ms(const struct mirror_status *status)
 {
-    return mirror_status_has_gap(status) ? mirror_time_ms(last_gap(status), "from") : 0;
+    return mirror_status_has_gap(status) ? mirror_time_ms(last_gap(status), KEY_OF(MirrorGap.from))
+                                         : 0;
 }
 
 /* -- Problems ---------------------------------------------------------------------------------- */
@@ -268,17 +274,18 @@ bool mirror_status_report(
     }
     message.size = message.size < MESSAGE_MAX ? message.size : MESSAGE_MAX;
     message.size = utf8_valid_size(message);
-    if (known != NULL && bytes_are_equal(tree_text(known, "message"), message)) {
+    if (known != NULL && bytes_are_equal(GET_TEXT(known, MirrorProblem.message), message)) {
         return false;
     }
-    tree_set(&status->tree, &problem, "resource", text_of(status, subject->resource));
+    SET_FIELD(&status->tree, &problem, MirrorProblem.resource, text_of(status, subject->resource));
     if (subject->namespace.size > 0) {
-        tree_set(&status->tree, &problem, "namespace", text_of(status, subject->namespace));
+        SET_FIELD(
+            &status->tree, &problem, MirrorProblem.namespace, text_of(status, subject->namespace));
     }
     if (subject->name.size > 0) {
-        tree_set(&status->tree, &problem, "name", text_of(status, subject->name));
+        SET_FIELD(&status->tree, &problem, MirrorProblem.name, text_of(status, subject->name));
     }
-    tree_set(&status->tree, &problem, "message", text_of(status, message));
+    SET_FIELD(&status->tree, &problem, MirrorProblem.message, text_of(status, message));
     name = tree_copy_text(&status->tree, bytes_of_string(key));
     if (name.type == DOC_STRING) {
         tree_set_bytes(&status->tree, &status->problems, doc_bytes(&name), problem);
@@ -292,7 +299,7 @@ void mirror_status_clear(struct mirror_status *status, struct bytes resource)
     for (uint32_t i = status->problems.count; i > 0; i--) {
         const struct doc_member *member = &status->problems.members[i - 1];
 
-        if (bytes_are_equal(tree_text(&member->value, "resource"), resource)) {
+        if (bytes_are_equal(GET_TEXT(&member->value, MirrorProblem.resource), resource)) {
             status->is_changed |= doc_object_remove(&status->problems, doc_key(member));
         }
     }
@@ -314,15 +321,15 @@ enum err mirror_status_doc(struct mirror_status *status, struct doc *out_doc)
     status->resumed = copy_of(status, &status->resumed);
     arena_deinit(&former);
     doc = tree_shallow(tree, &status->fields);
-    tree_set_some(tree, &doc, "rbacStaleSince", find_rbac_refusal(status));
+    SET_TEXT(tree, &doc, MirrorStatus.rbacStaleSince, find_rbac_refusal(status));
     if (mirror_status_has_gap(status)) {
-        tree_set_some(tree, &doc, "staleSince", tree_text(last_gap(status), "from"));
+        SET_TEXT(tree, &doc, MirrorStatus.staleSince, GET_TEXT(last_gap(status), MirrorGap.from));
     }
     for (uint32_t i = 0; i < status->problems.count; i++) {
         tree_append(tree, &problems, status->problems.members[i].value);
     }
-    tree_set(tree, &doc, "gaps", status->gaps);
-    tree_set(tree, &doc, "problems", problems);
+    SET_FIELD(tree, &doc, MirrorStatus.gaps, status->gaps);
+    SET_FIELD(tree, &doc, MirrorStatus.problems, problems);
     status->is_changed = false;
     *out_doc = doc;
     return tree->err;

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/doc_json.h"
+#include "schema/history/history_field.h"
 #include "schema/tree.h"
 
 /* -- The text ---------------------------------------------------------------------------------- */
@@ -32,14 +33,14 @@ enum err inclusion_proof_encode(
     struct doc object = doc_object();
     struct tree tree = {.arena = arena};
 
-    tree_set(&tree, &object, "entry", doc_uint(inclusion_proof->entry));
-    set_binary(&tree, &object, "content", inclusion_proof->content);
-    set_proof(&tree, &object, "inclusion", &inclusion_proof->inclusion);
-    tree_set(&tree, &object, "checkpoint", doc_string(inclusion_proof->checkpoint));
+    SET_FIELD(&tree, &object, InclusionProof.entry, doc_uint(inclusion_proof->entry));
+    set_binary(&tree, &object, KEY_OF(InclusionProof.content), inclusion_proof->content);
+    set_proof(&tree, &object, KEY_OF(InclusionProof.inclusion), &inclusion_proof->inclusion);
+    SET_FIELD(&tree, &object, InclusionProof.checkpoint, doc_string(inclusion_proof->checkpoint));
     if (inclusion_proof->prefix.count > 0) {
-        set_proof(&tree, &object, "consistency", &inclusion_proof->prefix);
+        set_proof(&tree, &object, KEY_OF(InclusionProof.consistency), &inclusion_proof->prefix);
     }
-    tree_set_some(&tree, &object, "since", inclusion_proof->since);
+    SET_TEXT(&tree, &object, InclusionProof.since, inclusion_proof->since);
     return tree.err == ERR_OK ? doc_json_encode(&object, DOC_JSON_COMPACT, out_text) : tree.err;
 }
 
@@ -85,22 +86,22 @@ static enum err get_proof(
 static enum err read_fields(
     const struct doc *object, struct arena *arena, struct inclusion_proof *proof)
 {
-    enum err err = get_binary(object, "content", arena, &proof->content);
+    enum err err = get_binary(object, KEY_OF(InclusionProof.content), arena, &proof->content);
 
     if (err != ERR_OK) {
         return err;
     }
-    err = get_proof(object, "inclusion", arena, &proof->inclusion);
+    err = get_proof(object, KEY_OF(InclusionProof.inclusion), arena, &proof->inclusion);
     if (err != ERR_OK) {
         return err;
     }
-    err = get_proof(object, "consistency", arena, &proof->prefix);
+    err = get_proof(object, KEY_OF(InclusionProof.consistency), arena, &proof->prefix);
     if (err != ERR_OK) {
         return err;
     }
-    proof->entry = (uint64_t)tree_int(object, "entry");
-    proof->checkpoint = tree_text(object, "checkpoint");
-    proof->since = tree_text(object, "since");
+    proof->entry = (uint64_t)GET_INT(object, InclusionProof.entry);
+    proof->checkpoint = GET_TEXT(object, InclusionProof.checkpoint);
+    proof->since = GET_TEXT(object, InclusionProof.since);
     return proof->checkpoint.size == 0 || proof->content.size == 0 ? ERR_MALFORMED : ERR_OK;
 }
 

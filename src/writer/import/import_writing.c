@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
 #include "state/object_doc.h"
@@ -389,18 +389,18 @@ enum err import_writing_add(
         prepare_pod(&item);
     }
     if (item.outcome == NULL) {
-        tree_set_some(tree, &result, "warning",
+        SET_TEXT(tree, &result, ImportItem.warning,
             import_fit(import->writing->source.view, item.kind, tree, &item.doc));
         write_or_refuse(&item);
     }
     CHECK(item.outcome != NULL);
-    tree_set(tree, &result, "outcome", doc_text(item.outcome));
-    tree_set_some(tree, &result, "message", item.message);
+    SET_FIELD(tree, &result, ImportItem.outcome, doc_text(item.outcome));
+    SET_TEXT(tree, &result, ImportItem.message, item.message);
     for (uint32_t i = 0; i < item.unknown.count; i++) {
         tree_append(tree, &pruned, doc_string(item.unknown.items[i].field));
     }
     if (pruned.count > 0) {
-        tree_set(tree, &result, "pruned", pruned);
+        SET_FIELD(tree, &result, ImportItem.pruned, pruned);
     }
     *out_result = result;
     return tree->err == ERR_OK ? record_outcome(&item) : tree->err;

@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "base/text_match.h"
 #include "history/breakage/breakage_verdict.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "server/data_dir.h"
 
 enum { LOOKUPS_MAX = 500, CONFIG_SIZE_MAX = 16 << 20, SCRATCH_MAX = 64 << 20 };
@@ -131,14 +131,15 @@ static void report(
     struct check *check, const struct doc *item, const char *name, const char *problem)
 {
     struct arena *arena = check->tree->arena;
-    const struct doc *object = tree_at(item, "object");
+    const struct doc *object = GET(item, PlanImage.object);
     struct breakage_finding finding = {.check = name,
-        .id = text_format(arena, "%s/%.*s", name, TEXT_OF(tree_text(item, "container"))),
-        .why = text_format(arena, "image %.*s: %s", TEXT_OF(tree_text(item, "image")), problem),
-        .is_latent = text_is(tree_text(object, "kind"), "cronjob"),
+        .id = text_format(arena, "%s/%.*s", name, TEXT_OF(GET_TEXT(item, PlanImage.container))),
+        .why =
+            text_format(arena, "image %.*s: %s", TEXT_OF(GET_TEXT(item, PlanImage.image)), problem),
+        .is_latent = TEXT_IS(object, PlanObject.kind, "cronjob"),
         .is_uncertain = strcmp(name, "ImageNotChecked") == 0};
 
-    finding.accepted = breakage_verdict_accepted(tree_text(item, "accept"), finding.id);
+    finding.accepted = breakage_verdict_accepted(GET_TEXT(item, PlanImage.accept), finding.id);
     breakage_verdict_add(check->tree, &finding, tree_shallow(check->tree, object), check->answer);
 }
 
@@ -157,16 +158,16 @@ static const char *user_problem(struct bytes text)
 /* Returns whether there was a finding. */
 static bool check_for(struct check *check, const struct doc *item, struct bytes architecture)
 {
-    const struct lookup *lookup = look_up(check, tree_text(item, "image"), architecture);
+    const struct lookup *lookup = look_up(check, GET_TEXT(item, PlanImage.image), architecture);
 
     if (lookup->is_missing) {
         report(check, item, "MissingImage", lookup->error.text);
-    } else if (tree_count(tree_at(item, "architectures")) > 0 &&
+    } else if (GET_COUNT(item, PlanImage.architectures) > 0 &&
                text_begins(bytes_of_string(lookup->error.text), IMAGE_READER_NO_PLATFORM)) {
         report(check, item, "WrongPlatform", lookup->error.text);
     } else if (lookup->error.code != ERR_OK) {
         report(check, item, "ImageNotChecked", lookup->error.text);
-    } else if (tree_is_true(item, "runAsNonRoot") && user_problem(lookup->user) != NULL) {
+    } else if (GET_BOOL(item, PlanImage.runAsNonRoot) && user_problem(lookup->user) != NULL) {
         report(check, item, "RunsAsRoot", user_problem(lookup->user));
     } else {
         return false;
@@ -176,7 +177,7 @@ static bool check_for(struct check *check, const struct doc *item, struct bytes 
 
 static void check_item(struct check *check, const struct doc *item)
 {
-    const struct doc *architectures = tree_at(item, "architectures");
+    const struct doc *architectures = GET(item, PlanImage.architectures);
 
     FOR_EACH (architecture, architectures) {
         if (architecture->type == DOC_STRING && check_for(check, item, doc_bytes(architecture))) {
@@ -192,7 +193,7 @@ static void check_item(struct check *check, const struct doc *item)
 enum err image_check_run(
     struct env *env, struct tree *tree, struct doc *answer, struct error *error)
 {
-    const struct doc images = tree_shallow(tree, tree_at(answer, "images"));
+    const struct doc images = tree_shallow(tree, GET(answer, ApplyResult.images));
     struct check check = {.tree = tree,
         .answer = answer,
         .keyring.arena = tree->arena,

@@ -11,7 +11,7 @@
 #include "cli/history/incidents/incident_logs.h"
 #include "cli/output/word_wrap.h"
 #include "history/replay/authors/impersonation.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "schema/moment.h"
 
 enum {
@@ -59,9 +59,10 @@ static void add_command(struct history_printer *writing, const char *label, stru
 static struct bytes period_of(
     struct history_printer *writing, const struct doc *item, const struct doc *answer)
 {
-    struct bytes start = tree_text(tree_at(item, "start"), "time");
-    const struct doc *end = tree_at(item, "end");
-    struct bytes last = tree_text(end != NULL ? end : tree_at(answer, "to"), "time");
+    struct bytes start = GET_TEXT(item, Incident.start.time);
+    const struct doc *end = GET(item, Incident.end);
+    struct bytes last =
+        GET_TEXT(end != NULL ? end : GET(answer, IncidentsResult.to), HistoryPoint.time);
     struct moment from, to;
     char age[MOMENT_TEXT_MAX];
     size_t size = moment_parse(start, &from) == ERR_OK && moment_parse(last, &to) == ERR_OK
@@ -79,10 +80,10 @@ static struct bytes name_of(
     struct history_printer *writing, const struct doc *item, const struct doc *object)
 {
     struct bytes name = history_command_name(writing, object);
-    struct bytes namespace = tree_text(object, "namespace");
+    struct bytes namespace = GET_TEXT(object, HistoryObject.namespace);
 
     return writing->arguments->all_namespaces || namespace.size == 0 ||
-                   bytes_are_equal(namespace, tree_text(tree_at(item, "workload"), "namespace"))
+                   bytes_are_equal(namespace, GET_TEXT(item, Incident.workload.namespace))
                ? name
                : text_format(
                      writing->tree.arena, "%.*s -n %.*s", TEXT_OF(name), TEXT_OF(namespace));
@@ -92,12 +93,12 @@ static struct bytes name_of(
 static struct bytes describe_change(
     struct history_printer *writing, const struct doc *item, const struct doc *change)
 {
-    const struct doc *fields = tree_at(change, "fields");
-    struct bytes name = name_of(writing, item, tree_at(change, "object"));
+    const struct doc *fields = GET(change, IncidentChange.fields);
+    struct bytes name = name_of(writing, item, GET(change, IncidentChange.object));
 
     return tree_count(fields) == 0
                ? text_format(writing->tree.arena, "%.*s %.*s", TEXT_OF(name),
-                     TEXT_OF(tree_text(change, "change")))
+                     TEXT_OF(GET_TEXT(change, IncidentChange.change)))
                : text_format(writing->tree.arena, "%.*s: %.*s", TEXT_OF(name),
                      TEXT_OF(history_command_fields(writing, fields, DIFF_SENTENCE, FIELDS_MAX)));
 }
@@ -105,14 +106,14 @@ static struct bytes describe_change(
 /* Describe a change's author: "ann with kubectl patch, 2026-01-02T03:04:05Z, revision 4704". */
 static struct bytes describe_author(struct history_printer *writing, const struct doc *change)
 {
-    const struct doc *who = tree_at(change, "who");
-    struct bytes controller = tree_text(who, "reactor"), with = tree_text(who, "with");
+    const struct doc *who = GET(change, IncidentChange.who);
+    struct bytes controller = GET_TEXT(who, Author.reactor), with = GET_TEXT(who, Author.with);
     bool has_program = controller.size == 0 && with.size > 0;
 
     return text_format(writing->tree.arena, "%.*s%s%.*s, %.*s, revision %lld",
         TEXT_OF(impersonation_author(writing->tree.arena, who)), has_program ? " with " : "",
-        TEXT_OF(has_program ? with : bytes_of_string("")), TEXT_OF(tree_text(who, "time")),
-        (long long)tree_int(who, "revision"));
+        TEXT_OF(has_program ? with : bytes_of_string("")), TEXT_OF(GET_TEXT(who, Author.time)),
+        (long long)GET_INT(who, Author.revision));
 }
 
 struct bytes history_command_candidate(
@@ -199,14 +200,14 @@ static void write_whole(struct history_printer *writing, const struct doc *item,
 {
     struct arena *arena = writing->tree.arena;
     struct bytes command = text_format(arena, "reckon incidents -n %.*s --undo %.*s --release",
-        TEXT_OF(tree_text(tree_at(item, "workload"), "namespace")), TEXT_OF(tree_text(item, "id")));
+        TEXT_OF(GET_TEXT(item, Incident.workload.namespace)), TEXT_OF(GET_TEXT(item, Incident.id)));
 
-    command = command_of(writing, is_mirror,
-        is_mirror ? tree_text(tree_at(item, "release.undo"), "command") : command);
+    command = command_of(
+        writing, is_mirror, is_mirror ? GET_TEXT(item, Incident.release.undo.command) : command);
     if (!is_mirror && writing->arguments->failing_since != NULL) {
         command = text_format(arena, "%.*s %.*s --failing-since %.*s", TEXT_OF(command),
             TEXT_OF(shell_quote(bytes_of_string(writing->arguments->operands[0]), arena)),
-            TEXT_OF(tree_text(tree_at(item, "start"), "time")));
+            TEXT_OF(GET_TEXT(item, Incident.start.time)));
     }
     add_command(writing, "", text_format(arena, "to undo them all: %.*s", TEXT_OF(command)));
 }
@@ -214,42 +215,45 @@ static void write_whole(struct history_printer *writing, const struct doc *item,
 /* The tool's own way comes first. */
 static void write_undo(struct history_printer *writing, const struct doc *item, bool is_mirror)
 {
-    const struct doc *cause = tree_at(item, "cause"), *undo = tree_at(cause, "undo");
-    const struct doc *release = tree_at(item, "release"), *fix = tree_at(release, "fix");
-    const unsigned count = tree_at(release, "count") != NULL
-                               ? (unsigned)tree_int(release, "count")
-                               : tree_count(tree_at(release, "objects"));
+    const struct doc *cause = GET(item, Incident.cause), *undo = GET(cause, IncidentCause.undo);
+    const struct doc *release = GET(item, Incident.release),
+                     *fix = GET(release, IncidentRelease.fix);
+    const unsigned count = HAS(release, IncidentRelease.count)
+                               ? (unsigned)GET_INT(release, IncidentRelease.count)
+                               : GET_COUNT(release, IncidentRelease.objects);
 
-    write_command(writing, is_mirror, "fix:", tree_text(fix, "command"));
-    write_command(writing, is_mirror, "then:", tree_text(fix, "then"));
-    write_note(
-        writing, "note:", fix != NULL ? tree_text(fix, "note") : tree_text(release, "noFix"));
+    write_command(writing, is_mirror, "fix:", GET_TEXT(fix, IncidentFix.command));
+    write_command(writing, is_mirror, "then:", GET_TEXT(fix, IncidentFix.then));
+    write_note(writing, "note:",
+        fix != NULL ? GET_TEXT(fix, IncidentFix.note) : GET_TEXT(release, IncidentRelease.noFix));
     if (fix != NULL && undo != NULL) {
         add_line(writing, "", bytes_of_string("or, if that is too slow:"));
     }
     if (fix == NULL || undo != NULL) {
-        write_note(writing, "warning:", tree_text(cause, "warning"));
+        write_note(writing, "warning:", GET_TEXT(cause, IncidentCause.warning));
         write_command(
-            writing, is_mirror, "suspend:", tree_text(tree_at(cause, "gitops"), "suspend"));
+            writing, is_mirror, "suspend:", GET_TEXT(cause, IncidentCause.gitops.suspend));
     }
-    write_command(writing, is_mirror, "undo:", tree_text(undo, "command"));
-    write_command(writing, is_mirror, "then:", tree_text(undo, "then"));
-    write_note(
-        writing, "note:", undo != NULL ? tree_text(undo, "note") : tree_text(cause, "noUndo"));
-    if (tree_is_true(undo, "unchecked")) {
+    write_command(writing, is_mirror, "undo:", GET_TEXT(undo, IncidentUndo.command));
+    write_command(writing, is_mirror, "then:", GET_TEXT(undo, IncidentUndo.then));
+    write_note(writing, "note:",
+        undo != NULL ? GET_TEXT(undo, IncidentUndo.note) : GET_TEXT(cause, IncidentCause.noUndo));
+    if (GET_BOOL(undo, IncidentUndo.unchecked)) {
         add_line(
             writing, "note:", bytes_of_string("not checked for breakage: try --dry-run first"));
     }
-    if (is_mirror && tree_at(undo, "request") != NULL) {
+    if (is_mirror && HAS(undo, IncidentUndo.request)) {
         add_line(writing, "note:",
             bytes_of_string("this is a mirror: to change its source, add --apply-to KUBECONFIG"));
     }
     if (count > 1) {
-        add_line(writing, tree_at(release, "name") != NULL ? "note:" : "release:",
+        add_line(writing, HAS(release, IncidentRelease.name) ? "note:" : "release:",
             text_format(writing->tree.arena, "one of %u objects that %.*s changed together", count,
-                TEXT_OF(tree_text(release, tree_at(release, "name") != NULL ? "name" : "tool"))));
+                TEXT_OF(field_get_text(release, HAS(release, IncidentRelease.name)
+                                                    ? FIELD(IncidentRelease.name)
+                                                    : FIELD(IncidentRelease.tool)))));
     }
-    if (tree_at(release, "undo") != NULL) {
+    if (HAS(release, IncidentRelease.undo)) {
         write_whole(writing, item, is_mirror);
     }
 }
@@ -257,14 +261,14 @@ static void write_undo(struct history_printer *writing, const struct doc *item, 
 static void write_source(
     struct history_printer *writing, const struct doc *item, const struct doc *change)
 {
-    const struct doc *gitops = tree_at(change, "gitops");
-    struct bytes commit = tree_text(gitops, "commit");
+    const struct doc *gitops = GET(change, IncidentChange.gitops);
+    struct bytes commit = GET_TEXT(gitops, IncidentGitOps.commit);
 
     if (gitops != NULL) {
         add_line(writing, "source:",
             text_format(writing->tree.arena, "%.*s, %.*s, commit %.*s",
-                TEXT_OF(tree_text(gitops, "tool")),
-                TEXT_OF(name_of(writing, item, tree_at(gitops, "object"))),
+                TEXT_OF(GET_TEXT(gitops, IncidentGitOps.tool)),
+                TEXT_OF(name_of(writing, item, GET(gitops, IncidentGitOps.object))),
                 TEXT_OF(commit.size > 0 ? commit : bytes_of_string("unknown"))));
     }
 }
@@ -272,8 +276,8 @@ static void write_source(
 /* Print the probe's error, the headline of a stack trace, and the last log lines that differ. */
 static void write_messages(struct history_printer *writing, const struct doc *item)
 {
-    const struct doc *log = tree_at(item, "log"), *lines = tree_at(log, "lines");
-    struct bytes probe = tree_text(item, "probe"), line;
+    const struct doc *log = GET(item, Incident.log), *lines = GET(log, IncidentLog.lines);
+    struct bytes probe = GET_TEXT(item, Incident.probe), line;
     struct doc shown = doc_array();
 
     if (text_next(&probe, '\n', &line)) {
@@ -290,22 +294,22 @@ static void write_messages(struct history_printer *writing, const struct doc *it
     for (uint32_t i = shown.count; i > 0; i--) {
         add_line(writing, i == shown.count ? "log:" : "", doc_bytes(&shown.elements[i - 1]));
     }
-    if (tree_is_true(log, "unreadable")) {
+    if (GET_BOOL(log, IncidentLog.unreadable)) {
         add_line(writing, "note:",
             text_format(writing->tree.arena, "the log of pod/%.*s cannot be read",
-                TEXT_OF(tree_text(log, "pod"))));
+                TEXT_OF(GET_TEXT(log, IncidentLog.pod))));
     }
 }
 
 static void write_cause(struct history_printer *writing, const struct doc *item, bool is_mirror)
 {
     struct arena *arena = writing->tree.arena;
-    const struct doc *cause = tree_at(item, "cause"), *effects = tree_at(cause, "ledTo");
-    struct bytes evidence = tree_text(cause, "evidence"),
-                 confidence = tree_text(item, "confidence");
+    const struct doc *cause = GET(item, Incident.cause), *effects = GET(cause, IncidentCause.ledTo);
+    struct bytes evidence = GET_TEXT(cause, IncidentCause.evidence),
+                 confidence = GET_TEXT(item, Incident.confidence);
 
     if (cause == NULL) {
-        add_line(writing, "cause:", tree_text(item, "explanation"));
+        add_line(writing, "cause:", GET_TEXT(item, Incident.explanation));
         return;
     }
     add_line(writing, "cause:",
@@ -314,7 +318,7 @@ static void write_cause(struct history_printer *writing, const struct doc *item,
             : text_format(arena, "%.*s (%.*s)", TEXT_OF(describe_change(writing, item, cause)),
                   TEXT_OF(confidence)));
     add_line(writing, "by:", describe_author(writing, cause));
-    write_note(writing, "release:", tree_text(tree_at(item, "release"), "name"));
+    write_note(writing, "release:", GET_TEXT(item, Incident.release.name));
     write_source(writing, item, cause);
     for (uint32_t i = tree_count(effects); i-- > 0;) {
         write_change(writing, item, "led to:", &effects->elements[i]);
@@ -323,20 +327,21 @@ static void write_cause(struct history_printer *writing, const struct doc *item,
     add_line(writing, "reason:",
         text_format(arena, "%.*s%s: %.*s", TEXT_OF(evidence),
             text_is(evidence, "recorded") ? " cause" : "",
-            TEXT_OF(tree_text(item, "explanation"))));
+            TEXT_OF(GET_TEXT(item, Incident.explanation))));
     write_undo(writing, item, is_mirror);
 }
 
 static void write_alternatives(struct history_printer *writing, const struct doc *item)
 {
-    const struct doc *candidates = tree_at(item, "candidates");
-    const struct doc *recent = tree_at(item, "recentChanges"), *gaps = tree_at(item, "notExamined");
+    const struct doc *candidates = GET(item, Incident.candidates);
+    const struct doc *recent = GET(item, Incident.recentChanges),
+                     *gaps = GET(item, Incident.notExamined);
 
     for (uint32_t i = 0; i < tree_count(candidates) && i < CANDIDATES_MAX; i++) {
         const struct doc *change = &candidates->elements[i];
 
-        write_change(
-            writing, item, tree_is_true(change, "equallyLikely") ? "or:" : "related:", change);
+        write_change(writing, item,
+            GET_BOOL(change, IncidentChange.equallyLikely) ? "or:" : "related:", change);
     }
     FOR_EACH (change, recent) {
         write_change(writing, item, INDEX_OF(change) == 0 ? "before:" : "", change);
@@ -351,17 +356,19 @@ static void write_alternatives(struct history_printer *writing, const struct doc
 static void write_affected(struct history_printer *writing, const struct doc *item)
 {
     struct arena *arena = writing->tree.arena;
-    const struct doc *affected = tree_at(item, "affected");
+    const struct doc *affected = GET(item, Incident.affected);
 
     for (uint32_t i = 0; i < tree_count(affected) && i < AFFECTED_MAX; i++) {
-        const struct doc *entry = &affected->elements[i], *through = tree_at(entry, "through");
+        const struct doc *entry = &affected->elements[i],
+                         *through = GET(entry, IncidentSymptom.through);
 
         add_line(writing, i == 0 ? "affects:" : "",
             text_format(arena, "%.*s  %.*s%s%.*s%s",
-                TEXT_OF(name_of(writing, item, tree_at(entry, "workload"))),
-                TEXT_OF(tree_text(entry, "symptom")), through != NULL ? ", through " : "",
+                TEXT_OF(name_of(writing, item, GET(entry, IncidentSymptom.workload))),
+                TEXT_OF(GET_TEXT(entry, IncidentSymptom.symptom)),
+                through != NULL ? ", through " : "",
                 TEXT_OF(through != NULL ? name_of(writing, item, through) : bytes_of_string("")),
-                tree_at(entry, "end") != NULL && tree_at(item, "end") == NULL ? " (ended)" : ""));
+                HAS(entry, IncidentSymptom.end) && !HAS(item, Incident.end) ? " (ended)" : ""));
     }
     if (tree_count(affected) > AFFECTED_MAX) {
         add_line(writing, "",
@@ -372,18 +379,18 @@ static void write_affected(struct history_printer *writing, const struct doc *it
 static void write_incident(
     struct history_printer *writing, const struct doc *item, const struct doc *answer)
 {
-    const struct doc *through = tree_at(item, "through"), *root = tree_at(item, "root");
+    const struct doc *through = GET(item, Incident.through), *root = GET(item, Incident.root);
 
     add_wrapped(writing, bytes_of_string(""),
         text_format(writing->tree.arena, "%.*s  %.*s  %.*s",
-            TEXT_OF(history_command_name(writing, tree_at(item, "workload"))),
-            TEXT_OF(tree_text(item, "symptom")), TEXT_OF(period_of(writing, item, answer))),
+            TEXT_OF(history_command_name(writing, GET(item, Incident.workload))),
+            TEXT_OF(GET_TEXT(item, Incident.symptom)), TEXT_OF(period_of(writing, item, answer))),
         WORD_WRAP_TEXT);
-    if (tree_text(item, "id").size > 0) {
-        add_line(writing, "id:", tree_text(item, "id"));
+    if (GET_TEXT(item, Incident.id).size > 0) {
+        add_line(writing, "id:", GET_TEXT(item, Incident.id));
     }
-    if (tree_text(item, "message").size > 0) {
-        add_line(writing, "symptom:", tree_text(item, "message"));
+    if (GET_TEXT(item, Incident.message).size > 0) {
+        add_line(writing, "symptom:", GET_TEXT(item, Incident.message));
     }
     if (through != NULL) {
         add_line(writing, "through:", name_of(writing, item, through));
@@ -392,7 +399,7 @@ static void write_incident(
         add_line(writing, "root:", name_of(writing, item, root));
     }
     write_messages(writing, item);
-    write_cause(writing, item, tree_is_true(answer, "mirror"));
+    write_cause(writing, item, GET_BOOL(answer, IncidentsResult.mirror));
     write_alternatives(writing, item);
     write_affected(writing, item);
 }
@@ -406,11 +413,11 @@ static void print_overview(struct history_printer *writing, const struct doc *it
     text_table_add_line(
         &table, (const char *const[]){"ID", "START", "STATE", "WORKLOAD", "SYMPTOM", NULL});
     FOR_EACH (item, items) {
-        text_table_add(&table, tree_text(item, "id"));
-        text_table_add(&table, tree_text(tree_at(item, "start"), "time"));
-        text_table_add(&table, bytes_of_string(tree_at(item, "end") == NULL ? "ongoing" : "ended"));
-        text_table_add(&table, history_command_name(writing, tree_at(item, "workload")));
-        text_table_add(&table, tree_text(item, "symptom"));
+        text_table_add(&table, GET_TEXT(item, Incident.id));
+        text_table_add(&table, GET_TEXT(item, Incident.start.time));
+        text_table_add(&table, bytes_of_string(!HAS(item, Incident.end) ? "ongoing" : "ended"));
+        text_table_add(&table, history_command_name(writing, GET(item, Incident.workload)));
+        text_table_add(&table, GET_TEXT(item, Incident.symptom));
         text_table_end_line(&table);
     }
     text_table_end_line(&table);
@@ -419,7 +426,7 @@ static void print_overview(struct history_printer *writing, const struct doc *it
 
 static void write_incidents(struct history_printer *writing, const struct doc *answer)
 {
-    const struct doc *items = tree_at(answer, "items");
+    const struct doc *items = GET(answer, IncidentsResult.items);
 
     if (tree_count(items) > 1) {
         print_overview(writing, items);
@@ -432,22 +439,22 @@ static void write_incidents(struct history_printer *writing, const struct doc *a
     }
     if (tree_count(items) == 0) {
         text_table_format(&writing->table, "No incidents since %.*s.",
-            TEXT_OF(tree_text(tree_at(answer, "from"), "time")));
+            TEXT_OF(GET_TEXT(answer, IncidentsResult.from.time)));
         text_table_end_line(&writing->table);
         add_line(writing, "checked:",
             bytes_of_string(
-                tree_at(answer, "notChecked") != NULL
+                HAS(answer, IncidentsResult.notChecked)
                     ? "only what you may read"
                     : "the status of workloads, and the paths through Services and routes"));
         add_line(writing, "note:",
             bytes_of_string("for errors or slow responses, run reckon incidents TYPE/NAME "
                             "--failing-since TIME"));
     }
-    if (tree_is_true(answer, "incomplete")) {
+    if (GET_BOOL(answer, IncidentsResult.incomplete)) {
         (void)fprintf(
             stderr, "The search for broken paths reached its limit, so some may be missing.\n");
     }
-    if (tree_is_true(answer, "more")) {
+    if (GET_BOOL(answer, IncidentsResult.more)) {
         (void)fprintf(stderr, "Older incidents exist: use --last N to list more.\n");
     }
 }

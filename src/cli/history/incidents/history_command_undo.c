@@ -17,7 +17,7 @@
 #include "cli/history/rollback/rollback_command.h"
 #include "cli/output/terminal_prompt_linux.h"
 #include "cli/output/word_wrap.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_doc.h"
 
 enum {
@@ -67,9 +67,9 @@ static void print_change(struct undoing *undoing, const char *prefix, const stru
 }
 
 /* Print the text at `path` of the incident, if it has one. */
-static void print_member(const struct undoing *undoing, const char *prefix, const char *path)
+static void print_member(const struct undoing *undoing, const char *prefix, field_id path)
 {
-    const struct doc *text = tree_at(undoing->incident, path);
+    const struct doc *text = field_get(undoing->incident, path);
 
     if (text != NULL && text->type == DOC_STRING) {
         print_line(stdout, prefix, doc_bytes(text));
@@ -134,8 +134,8 @@ static enum err check_rollback(
     struct doc trial = tree_shallow(&tree, request);
     enum err err;
 
-    tree_set(&tree, &trial, "dryRun", doc_bool(true));
-    tree_set(&tree, &trial, "sequence", doc_bool(true));
+    SET_FIELD(&tree, &trial, RollbackRequest.dryRun, doc_bool(true));
+    SET_FIELD(&tree, &trial, RollbackRequest.sequence, doc_bool(true));
     err = tree.err != ERR_OK ? tree.err : doc_json_encode(&trial, DOC_JSON_COMPACT, &text);
     if (err != ERR_OK) {
         return err;
@@ -145,7 +145,7 @@ static enum err check_rollback(
     if (err != ERR_OK) {
         return err;
     }
-    return tree_is_true(out_plan, "mirror")
+    return GET_BOOL(out_plan, RollbackResult.mirror)
                ? error_set(&undoing->error, ERR_INVALID,
                      "a mirror is read-only: run the undo command to get manifests for the source")
                : ERR_OK;
@@ -156,7 +156,7 @@ static enum err roll_back(
     struct undoing *undoing, const struct doc *request, const struct doc *plan)
 {
     struct arena *arena = &undoing->arena;
-    const struct doc *objects = tree_at(request, "objects");
+    const struct doc *objects = GET(request, RollbackRequest.objects);
     struct arguments rollback = *undoing->arguments;
 
     if (tree_count(objects) > ARGUMENTS_OPERANDS_MAX) {
@@ -164,29 +164,29 @@ static enum err roll_back(
     }
     if (may_ask(undoing)) {
         rollback.yes = true;
-        rollback.plan = string_of(undoing, tree_text(plan, "plan"));
+        rollback.plan = string_of(undoing, GET_TEXT(plan, RollbackResult.plan));
     }
     rollback.operands_count = (int)tree_count(objects);
     FOR_EACH (object, objects) {
-        const struct object_key key = {.group = tree_text(object, "group"),
-            .resource = tree_text(object, "resource"),
-            .name = tree_text(object, "name")};
+        const struct object_key key = {.group = GET_TEXT(object, RollbackScope.group),
+            .resource = GET_TEXT(object, RollbackScope.resource),
+            .name = GET_TEXT(object, RollbackScope.name)};
         /* Only custom resources are named with their group. */
         const char *group = object_doc_kind(&key) != NULL ? NULL : string_of(undoing, key.group);
 
         rollback.operands[INDEX_OF(object)] = string_of(
             undoing, text_format(arena, "%.*s%s%s/%.*s", TEXT_OF(key.resource),
                          group != NULL ? "." : "", group != NULL ? group : "", TEXT_OF(key.name)));
-        if (tree_text(object, "namespace").size > 0) {
-            rollback.namespace = string_of(undoing, tree_text(object, "namespace"));
+        if (GET_TEXT(object, RollbackScope.namespace).size > 0) {
+            rollback.namespace = string_of(undoing, GET_TEXT(object, RollbackScope.namespace));
         }
     }
-    rollback.moment =
-        string_of(undoing, text_format(arena, "%lld", (long long)tree_int(request, "to")));
-    rollback.until =
-        string_of(undoing, text_format(arena, "%lld", (long long)tree_int(request, "until")));
-    rollback.restart = tree_is_true(request, "restart");
-    rollback.replace = tree_is_true(request, "replace");
+    rollback.moment = string_of(
+        undoing, text_format(arena, "%lld", (long long)GET_INT(request, RollbackRequest.to)));
+    rollback.until = string_of(
+        undoing, text_format(arena, "%lld", (long long)GET_INT(request, RollbackRequest.until)));
+    rollback.restart = GET_BOOL(request, RollbackRequest.restart);
+    rollback.replace = GET_BOOL(request, RollbackRequest.replace);
     return rollback_command_run(&rollback, false) == EXIT_CODE_OK ? ERR_OK : ERR_REFUSED;
 }
 
@@ -194,8 +194,8 @@ static enum err roll_back(
 static enum err run_commands(
     struct undoing *undoing, const struct doc *undo, struct bytes then, const char *question)
 {
-    const struct doc *request = tree_at(undo, "request");
-    struct bytes command = tree_text(undo, "command");
+    const struct doc *request = GET(undo, IncidentUndo.request);
+    struct bytes command = GET_TEXT(undo, IncidentUndo.command);
     struct doc plan = doc_null();
     enum err err = request != NULL ? check_rollback(undoing, request, &plan) : ERR_OK;
 
@@ -224,26 +224,26 @@ static enum err run_commands(
 /* Whether `change` does again what `cause` did. The blamed field is the cause's first. */
 static bool repeats(const struct doc *change, const struct doc *cause)
 {
-    const struct doc *blamed = tree_at(cause, "fields.0");
+    const struct doc *blamed = GET_FIRST(cause, IncidentCause.fields);
 
-    return tree_at(change, "who.back") == NULL &&
-           (blamed != NULL
-                   ? tree_has(tree_at(change, "fields"), blamed)
-                   : bytes_are_equal(tree_text(change, "change"), tree_text(cause, "change")));
+    return !HAS(change, Change.who.back) &&
+           (blamed != NULL ? tree_has(GET(change, Change.fields), blamed)
+                           : bytes_are_equal(GET_TEXT(change, Change.change),
+                                 GET_TEXT(cause, IncidentCause.change)));
 }
 
 /* ERR_CONFLICT if the blamed change has been made again. */
 static enum err check_not_repeated(struct undoing *undoing, struct arena *arena)
 {
-    const struct doc *cause = tree_at(undoing->incident, "cause"),
-                     *object = tree_at(cause, "object");
+    const struct doc *cause = GET(undoing->incident, Incident.cause),
+                     *object = GET(cause, IncidentCause.object);
     AUTO(buffer_deinit) struct buffer name = {.size_max = ARENA_MAX};
     struct doc history = doc_null();
-    enum err err = url_escape(tree_text(object, "name"), &name);
+    enum err err = url_escape(GET_TEXT(object, HistoryObject.name), &name);
     struct bytes path =
         text_format(arena, "/record/history?from=%lld&type=%.*s&namespace=%.*s&name=%.*s%s",
-            (long long)undoing->before, TEXT_OF(tree_text(object, "type")),
-            TEXT_OF(tree_text(object, "namespace")), TEXT_OF(buffer_bytes(&name)),
+            (long long)undoing->before, TEXT_OF(GET_TEXT(object, HistoryObject.type)),
+            TEXT_OF(GET_TEXT(object, HistoryObject.namespace)), TEXT_OF(buffer_bytes(&name)),
             undoing->arguments->show_secrets ? "&secrets=true" : "");
 
     if (err != ERR_OK || path.size == 0) {
@@ -251,11 +251,11 @@ static enum err check_not_repeated(struct undoing *undoing, struct arena *arena)
     }
     err = kubectl_call_raw(&undoing->call, (const char *)path.base, bytes_of(NULL, 0), arena,
         &history, &undoing->error);
-    FOR_EACH (change, tree_at(&history, "items")) {
-        if (tree_int(tree_at(change, "who"), "revision") > undoing->before &&
-            doc_is_equal(tree_at(change, "object"), object) && repeats(change, cause)) {
+    FOR_EACH (change, GET_LIST(&history, HistoryResult.items)) {
+        if (GET_INT(change, Change.who.revision) > undoing->before &&
+            doc_is_equal(GET(change, Change.object), object) && repeats(change, cause)) {
             print_change(undoing, "Applied again: ", change);
-            print_member(undoing, "To suspend the tool: ", "cause.gitops.suspend");
+            print_member(undoing, "To suspend the tool: ", FIELD(Incident.cause.gitops.suspend));
             return error_set(&undoing->error, ERR_CONFLICT,
                 "the undo was reverted: correct the change at its source, or stop the program that "
                 "applies it");
@@ -269,30 +269,31 @@ static struct doc invert(struct undoing *undoing)
 {
     struct tree tree = {.arena = &undoing->arena};
     struct doc inverse = doc_object(),
-               request = tree_shallow(&tree, tree_at(undoing->undo, "request"));
-    struct bytes command = tree_text(undoing->undo, "command");
+               request = tree_shallow(&tree, GET(undoing->undo, IncidentUndo.request));
+    struct bytes command = GET_TEXT(undoing->undo, IncidentUndo.command);
     const uint8_t *range =
         command.size == 0 ? NULL : memmem(command.base, command.size, " --to ", strlen(" --to "));
 
     if (request.count == 0 || range == NULL) {
-        tree_set_some(&tree, &inverse, "command", tree_text(undoing->undo, "inverse"));
+        SET_TEXT(
+            &tree, &inverse, IncidentUndo.command, GET_TEXT(undoing->undo, IncidentUndo.inverse));
         return inverse;
     }
     command.size = (size_t)(range - command.base);
-    tree_set(&tree, &request, "to", doc_int(undoing->before));
-    tree_set(&tree, &request, "until", doc_int(undoing->after));
-    tree_set(&tree, &inverse, "request", request);
-    tree_set(&tree, &inverse, "command",
+    SET_FIELD(&tree, &request, RollbackRequest.to, doc_int(undoing->before));
+    SET_FIELD(&tree, &request, RollbackRequest.until, doc_int(undoing->after));
+    SET_FIELD(&tree, &inverse, IncidentUndo.request, request);
+    SET_FIELD(&tree, &inverse, IncidentUndo.command,
         tree_format(&tree, "%.*s --to %lld --until %lld%s%s", TEXT_OF(command),
             (long long)undoing->before, (long long)undoing->after,
-            tree_is_true(&request, "restart") ? " --restart" : "",
-            tree_is_true(&request, "replace") ? " --replace" : ""));
+            GET_BOOL(&request, RollbackRequest.restart) ? " --restart" : "",
+            GET_BOOL(&request, RollbackRequest.replace) ? " --replace" : ""));
     return inverse;
 }
 
 static enum err offer_alternatives(struct undoing *undoing)
 {
-    const struct doc *next = tree_at(undoing->incident, "candidates.0");
+    const struct doc *next = GET_FIRST(undoing->incident, Incident.candidates);
     struct doc inverse = invert(undoing);
     enum err err = ERR_CANCELED;
 
@@ -306,7 +307,7 @@ static enum err offer_alternatives(struct undoing *undoing)
             "The workloads have not recovered. Revert the undo?");
     }
     if (inverse.count > 0 && err == ERR_CANCELED) {
-        print_command("To revert the undo: ", tree_text(&inverse, "command"));
+        print_command("To revert the undo: ", GET_TEXT(&inverse, IncidentUndo.command));
     }
     return err == ERR_CANCELED ? ERR_OK : err;
 }
@@ -316,7 +317,7 @@ static enum err offer_alternatives(struct undoing *undoing)
 /* Iterate over an incident (index 0) and the workloads that it affects. NULL past the end. */
 static const struct doc *member_at(const struct doc *incident, uint32_t index)
 {
-    const struct doc *affected = tree_at(incident, "affected");
+    const struct doc *affected = GET(incident, Incident.affected);
 
     return index == 0                      ? incident
            : index <= tree_count(affected) ? &affected->elements[index - 1]
@@ -325,28 +326,30 @@ static const struct doc *member_at(const struct doc *incident, uint32_t index)
 
 static bool is_same(const struct doc *a, const struct doc *b)
 {
-    return bytes_are_equal(tree_text(a, "name"), tree_text(b, "name")) &&
-           bytes_are_equal(tree_text(a, "resource"), tree_text(b, "resource")) &&
-           bytes_are_equal(tree_text(a, "namespace"), tree_text(b, "namespace"));
+    return bytes_are_equal(GET_TEXT(a, HistoryObject.name), GET_TEXT(b, HistoryObject.name)) &&
+           bytes_are_equal(
+               GET_TEXT(a, HistoryObject.resource), GET_TEXT(b, HistoryObject.resource)) &&
+           bytes_are_equal(
+               GET_TEXT(a, HistoryObject.namespace), GET_TEXT(b, HistoryObject.namespace));
 }
 
 /* Empty if the workload has no ongoing symptom and has finished its rollout. */
 static struct bytes problem_of(const struct doc *answer, const struct doc *workload)
 {
-    const struct doc *items = tree_at(answer, "items"), *all = tree_at(answer, "workloads"),
-                     *member;
+    const struct doc *items = GET(answer, IncidentsResult.items),
+                     *all = GET(answer, IncidentsResult.workloads), *member;
 
     FOR_EACH (item, items) {
         for (uint32_t j = 0; (member = member_at(item, j)) != NULL; j++) {
-            if (is_same(tree_at(member, "workload"), workload) && tree_at(member, "end") == NULL &&
-                tree_at(member, "recovered") == NULL) {
-                return tree_text(member, "symptom");
+            if (is_same(GET(member, IncidentSymptom.workload), workload) &&
+                !HAS(member, IncidentSymptom.end) && !HAS(member, Incident.recovered)) {
+                return GET_TEXT(member, IncidentSymptom.symptom);
             }
         }
     }
     FOR_EACH (other, all) {
         if (is_same(other, workload)) {
-            return tree_text(other, "problem");
+            return GET_TEXT(other, IncidentWorkload.problem);
         }
     }
     return bytes_of(NULL, 0);
@@ -359,7 +362,7 @@ static bool has_recovered(struct undoing *undoing, const struct doc *answer, boo
     bool is_healthy = true;
 
     for (uint32_t i = 0; (member = member_at(undoing->incident, i)) != NULL; i++) {
-        const struct doc *workload = tree_at(member, "workload");
+        const struct doc *workload = GET(member, IncidentSymptom.workload);
         struct bytes problem = problem_of(answer, workload);
         bool is_final = text_is(problem, "JobFailed");
 
@@ -368,7 +371,8 @@ static bool has_recovered(struct undoing *undoing, const struct doc *answer, boo
         if (prints) {
             print_line(stdout, "  ",
                 text_format(&undoing->arena, "%.*s/%.*s: %.*s",
-                    TEXT_OF(tree_text(workload, "type")), TEXT_OF(tree_text(workload, "name")),
+                    TEXT_OF(GET_TEXT(workload, HistoryObject.type)),
+                    TEXT_OF(GET_TEXT(workload, HistoryObject.name)),
                     TEXT_OF(problem.size > 0 ? problem : bytes_of_string("healthy"))));
         }
     }
@@ -404,7 +408,7 @@ static enum err await_recovery(struct undoing *undoing)
             return err;
         }
         if (undoing->after == 0) {
-            undoing->after = tree_int(tree_at(&answer, "to"), "revision");
+            undoing->after = GET_INT(&answer, IncidentsResult.to.revision);
         }
         healthy = has_recovered(undoing, &answer, false) ? healthy + 1 : 0;
     } while (healthy < HEALTHY_POLLS && (healthy > 0 || env_wall_ms(env) < deadline_ms));
@@ -422,27 +426,27 @@ static enum err await_recovery(struct undoing *undoing)
 
 static enum err undo_cause(struct undoing *undoing)
 {
-    const struct doc *cause = tree_at(undoing->incident, "cause");
-    struct bytes obstacle =
-        cause == NULL ? tree_text(undoing->incident, "explanation") : tree_text(cause, "noUndo");
+    const struct doc *cause = GET(undoing->incident, Incident.cause);
+    struct bytes obstacle = cause == NULL ? GET_TEXT(undoing->incident, Incident.explanation)
+                                          : GET_TEXT(cause, IncidentCause.noUndo);
 
-    undoing->undo =
-        tree_at(undoing->incident, undoing->arguments->release ? "release.undo" : "cause.undo");
-    print_member(undoing, "The deployment tool's own way: ", "release.fix.command");
+    undoing->undo = field_get(undoing->incident,
+        undoing->arguments->release ? FIELD(Incident.release.undo) : FIELD(Incident.cause.undo));
+    print_member(undoing, "The deployment tool's own way: ", FIELD(Incident.release.fix.command));
     if (undoing->undo == NULL) {
         return error_set(&undoing->error, ERR_INVALID, "cannot undo it: %.*s",
             TEXT_OF(obstacle.size > 0 ? obstacle
                                       : bytes_of_string("it has no release that can be undone")));
     }
     print_change(undoing, "Cause: ", cause);
-    print_member(undoing, "Confidence: ", "confidence");
-    print_member(undoing, "Warning: ", "cause.warning");
-    print_member(undoing, "To suspend the tool: ", "cause.gitops.suspend");
-    if (tree_text(undoing->undo, "note").size > 0) {
-        print_line(stdout, "Note: ", tree_text(undoing->undo, "note"));
+    print_member(undoing, "Confidence: ", FIELD(Incident.confidence));
+    print_member(undoing, "Warning: ", FIELD(Incident.cause.warning));
+    print_member(undoing, "To suspend the tool: ", FIELD(Incident.cause.gitops.suspend));
+    if (GET_TEXT(undoing->undo, IncidentUndo.note).size > 0) {
+        print_line(stdout, "Note: ", GET_TEXT(undoing->undo, IncidentUndo.note));
     }
     return run_commands(
-        undoing, undoing->undo, tree_text(tree_at(cause, "undo"), "then"), "Undo this change?");
+        undoing, undoing->undo, GET_TEXT(cause, IncidentCause.undo.then), "Undo this change?");
 }
 
 /* ERR_NOT_FOUND if the incident is not in the namespace and period of the arguments. */
@@ -456,10 +460,10 @@ static enum err find_incident(struct undoing *undoing)
     if (err != ERR_OK) {
         return err;
     }
-    FOR_EACH (item, tree_at(&answer, "items")) {
-        if (text_is(tree_text(item, "id"), arguments->undo)) {
+    FOR_EACH (item, GET_LIST(&answer, IncidentsResult.items)) {
+        if (TEXT_IS(item, Incident.id, arguments->undo)) {
             undoing->incident = item;
-            undoing->before = tree_int(tree_at(&answer, "to"), "revision");
+            undoing->before = GET_INT(&answer, IncidentsResult.to.revision);
             return ERR_OK;
         }
     }

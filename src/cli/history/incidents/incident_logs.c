@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "history/incidents/evidence/word_set.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum { LINES = 10, LINES_READ = 200, LINE_SIZE_MAX = 500, LOG_SIZE_MAX = 8 << 20 };
 
@@ -26,9 +26,10 @@ static struct doc read_lines(
     AUTO(buffer_deinit) struct buffer text = {.size_max = LOG_SIZE_MAX};
     struct bytes path = text_format(tree->arena,
         "/api/v1/namespaces/%s/pods/%s/log?container=%s&tailLines=%d&previous=%s",
-        escape(tree, tree_text(log, "namespace")), escape(tree, tree_text(log, "pod")),
-        escape(tree, tree_text(log, "container")), LINES_READ,
-        tree_is_true(log, "previous") ? "true" : "false");
+        escape(tree, GET_TEXT(log, IncidentLog.namespace)),
+        escape(tree, GET_TEXT(log, IncidentLog.pod)),
+        escape(tree, GET_TEXT(log, IncidentLog.container)), LINES_READ,
+        GET_BOOL(log, IncidentLog.previous) ? "true" : "false");
     const char *const words[] = {
         "get", "--request-timeout=10s", "--raw", (const char *)path.base, NULL};
     struct error error = {0};
@@ -44,11 +45,12 @@ struct doc incident_logs_read(struct kubectl_call call, struct tree *tree, const
     struct doc logs = doc_object();
 
     call.is_quiet = true;
-    FOR_EACH (item, tree_at(answer, "items")) {
-        const struct doc *log = tree_at(item, "log");
+    FOR_EACH (item, GET_LIST(answer, IncidentsResult.items)) {
+        const struct doc *log = GET(item, Incident.log);
 
         if (log != NULL && logs.count < INCIDENT_LOGS_MAX) {
-            tree_set_bytes(tree, &logs, tree_text(log, "key"), read_lines(&call, tree, log));
+            tree_set_bytes(
+                tree, &logs, GET_TEXT(log, IncidentLog.key), read_lines(&call, tree, log));
         }
     }
     return logs;
@@ -77,16 +79,17 @@ struct bytes incident_logs_encode(const struct doc *logs, struct arena *arena)
 
 void incident_logs_attach(struct tree *tree, const struct doc *logs, struct doc *answer)
 {
-    struct doc *items = tree_member(answer, "items");
+    struct doc *items = tree_member(answer, KEY_OF(IncidentsResult.items));
 
     for (uint32_t i = 0; items != NULL && items->type == DOC_ARRAY && i < items->count; i++) {
-        struct doc *log = tree_member(&items->elements[i], "log");
-        const struct doc *lines = log == NULL ? NULL : doc_get(logs, tree_text(log, "key"));
+        struct doc *log = tree_member(&items->elements[i], KEY_OF(Incident.log));
+        const struct doc *lines =
+            log == NULL ? NULL : doc_get(logs, GET_TEXT(log, IncidentLog.key));
 
         if (lines != NULL && lines->type == DOC_ARRAY) {
-            tree_set(tree, log, "lines", *lines);
+            SET_FIELD(tree, log, IncidentLog.lines, *lines);
         } else if (lines != NULL) {
-            tree_set(tree, log, "unreadable", doc_bool(true));
+            SET_FIELD(tree, log, IncidentLog.unreadable, doc_bool(true));
         }
     }
 }

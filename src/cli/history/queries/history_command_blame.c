@@ -7,19 +7,19 @@
 #include "base/shown_text.h"
 #include "base/text.h"
 #include "cli/history/history_command.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 static void add_row(struct history_printer *writing, const struct doc *who, struct bytes text)
 {
     struct text_table *table = &writing->table;
-    long long before = (long long)tree_int(who, "before");
+    long long before = (long long)GET_INT(who, Author.before);
 
     if (before != 0) {
         text_table_format(table, "before %lld", before);
     } else {
-        text_table_format(table, "%lld", (long long)tree_int(who, "revision"));
+        text_table_format(table, "%lld", (long long)GET_INT(who, Author.revision));
     }
-    text_table_add(table, tree_text(who, "time"));
+    text_table_add(table, GET_TEXT(who, Author.time));
     history_command_add_author(writing, who);
     text_table_add(table, text);
     text_table_end_line(table);
@@ -28,29 +28,30 @@ static void add_row(struct history_printer *writing, const struct doc *who, stru
 /* Write a field and its value, such as "spec.replicas: 2". */
 static void write_value(struct history_printer *writing, const struct doc *item)
 {
-    const struct doc *value = tree_at(item, "value"), size = doc_int(tree_int(value, "bytes"));
-    const struct diff_field field = {.is_hidden = tree_is_true(item, "secret")};
+    const struct doc *value = GET(item, BlameItem.value),
+                     size = doc_int(GET_INT(value, SecretSize.bytes));
+    const struct diff_field field = {.is_hidden = GET_BOOL(item, BlameItem.secret)};
     const struct bytes text =
         diff_value_text(&writing->tree, &field, field.is_hidden ? &size : value);
 
-    add_row(writing, tree_at(item, "who"),
-        text_format(
-            writing->tree.arena, "%.*s: %.*s", TEXT_OF(tree_text(item, "path")), TEXT_OF(text)));
+    add_row(writing, GET(item, BlameItem.who),
+        text_format(writing->tree.arena, "%.*s: %.*s", TEXT_OF(GET_TEXT(item, BlameItem.path)),
+            TEXT_OF(text)));
 }
 
 /* Write a row for each line, such as "data[app.conf]:3: debug = on". A terminal is too narrow for
  * that, so it gets one row for consecutive lines by one author, and the lines below it. */
 static void write_lines(struct history_printer *writing, struct bytes path, const struct doc *run)
 {
-    const struct doc *who = tree_at(run, "who");
+    const struct doc *who = GET(run, LineRange.who);
     bool is_terminal = terminal_style_of(stdout).columns > 0;
     struct arena *arena = writing->tree.arena;
-    struct bytes text = tree_text(run, "text"), line;
+    struct bytes text = GET_TEXT(run, LineRange.text), line;
 
     if (is_terminal) {
         add_row(writing, who, text_format(arena, "%.*s:", TEXT_OF(path)));
     }
-    for (uint32_t number = (uint32_t)tree_int(run, "line"); text_next(&text, '\n', &line);
+    for (uint32_t number = (uint32_t)GET_INT(run, LineRange.line); text_next(&text, '\n', &line);
          number++) {
         line = shown_text_make(arena, line, false); /* It may contain NUL. */
         if (is_terminal) {
@@ -65,24 +66,24 @@ static void write_lines(struct history_printer *writing, struct bytes path, cons
 
 static void write_blame(struct history_printer *writing, const struct doc *answer)
 {
-    const struct doc *items = doc_get(answer, bytes_of_string("items"));
-    const struct doc *deleted = doc_get(answer, bytes_of_string("deleted"));
+    const struct doc *items = GET(answer, BlameResult.items);
+    const struct doc *deleted = GET(answer, BlameResult.deleted);
     struct text_table *table = &writing->table;
 
     writing->names_releases = terminal_style_of(stdout).columns > 0;
     text_table_add_line(
         table, (const char *const[]){"REVISION", "TIME", "USER", "CLIENT", "FIELD", NULL});
     FOR_EACH (item, items) {
-        if (tree_at(item, "lines") == NULL) {
+        if (!HAS(item, BlameItem.lines)) {
             write_value(writing, item);
         }
-        FOR_EACH (run, tree_at(item, "lines")) {
-            write_lines(writing, tree_text(item, "path"), run);
+        FOR_EACH (run, GET_LIST(item, BlameItem.lines)) {
+            write_lines(writing, GET_TEXT(item, BlameItem.path), run);
         }
     }
     if (deleted != NULL) {
         fprintf(stderr, "The object was deleted at revision %lld.\n",
-            (long long)tree_int(deleted, "revision"));
+            (long long)GET_INT(deleted, Author.revision));
     }
 }
 

@@ -6,13 +6,13 @@
 #include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
 #include "history/releases/release.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum { FIELDS_MAX = 8 };
 
 static const char *sign_of(const struct doc *item)
 {
-    struct bytes change = tree_text(item, "change");
+    struct bytes change = GET_TEXT(item, DiffItem.change);
 
     return text_is(change, "created") ? "+" : text_is(change, "deleted") ? "-" : "~";
 }
@@ -30,7 +30,7 @@ static void add_row(struct rows *rows, struct bytes text, const struct doc *who)
     text_table_add(table, rows->name);
     text_table_add(table, text);
     if (who != NULL) {
-        text_table_format(table, "%lld", (long long)tree_int(who, "revision"));
+        text_table_format(table, "%lld", (long long)GET_INT(who, Author.revision));
         history_command_add_author(rows->writing, who);
     }
     text_table_end_line(table);
@@ -39,7 +39,7 @@ static void add_row(struct rows *rows, struct bytes text, const struct doc *who)
 
 static int64_t revision_of(const struct doc *part)
 {
-    return tree_int(tree_at(part, "who"), "revision");
+    return GET_INT(part, Change.who.revision);
 }
 
 /* Add a field or a run of lines to the array in `groups` that has its revision as key. */
@@ -61,8 +61,8 @@ static void write_shared_field(struct rows *rows, const struct doc *field)
     struct tree *tree = &rows->writing->tree;
     struct doc groups = doc_object();
 
-    FOR_EACH (hunk, tree_at(field, "hunks")) {
-        FOR_EACH (run, tree_at(hunk, "authors")) {
+    FOR_EACH (hunk, GET_LIST(field, FieldChange.hunks)) {
+        FOR_EACH (run, GET_LIST(hunk, Hunk.authors)) {
             add_to_group(tree, &groups, run);
         }
     }
@@ -71,15 +71,15 @@ static void write_shared_field(struct rows *rows, const struct doc *field)
         uint32_t added = 0, removed = 0;
 
         FOR_EACH (run, runs) {
-            uint32_t *sum = text_is(tree_text(run, "side"), "after") ? &added : &removed;
+            uint32_t *sum = TEXT_IS(run, LineRange.side, "after") ? &added : &removed;
 
-            *sum += (uint32_t)tree_int(run, "count");
+            *sum += (uint32_t)GET_INT(run, LineRange.count);
         }
         add_row(rows,
             text_format(tree->arena, "%.*s: %u %.*s%s added, %u removed",
-                TEXT_OF(tree_text(field, "path")), added, TEXT_OF(tree_text(field, "unit")),
-                added == 1 ? "" : "s", removed),
-            tree_at(&runs->elements[0], "who"));
+                TEXT_OF(GET_TEXT(field, FieldChange.path)), added,
+                TEXT_OF(GET_TEXT(field, FieldChange.unit)), added == 1 ? "" : "s", removed),
+            GET(&runs->elements[0], LineRange.who));
     }
     rows->writing->is_shortened = true;
 }
@@ -92,17 +92,17 @@ static void write_rename(struct rows *rows, const struct doc *item, struct bytes
         text = text_format(rows->writing->tree.arena, "%.*s; %.*s", TEXT_OF(text),
             TEXT_OF(history_command_fields(rows->writing, fields, DIFF_LIST, FIELDS_MAX)));
     }
-    add_row(rows, text, tree_at(item, "who"));
+    add_row(rows, text, GET(item, DiffItem.who));
 }
 
 /* Write a row for each revision that contributed to an object's diff. */
 static void write_item(struct history_printer *writing, const struct doc *item)
 {
     struct tree *tree = &writing->tree;
-    const struct doc *who = tree_at(item, "who");
+    const struct doc *who = GET(item, DiffItem.who);
     struct rows rows = {.writing = writing,
         .name = text_format(tree->arena, "%s %.*s", sign_of(item),
-            TEXT_OF(history_command_name(writing, tree_at(item, "object"))))};
+            TEXT_OF(history_command_name(writing, GET(item, DiffItem.object))))};
     struct doc own = doc_array(), shared = doc_array(), groups = doc_object();
     const struct bytes rename = change_print_rename(item, tree->arena);
 
@@ -110,9 +110,9 @@ static void write_item(struct history_printer *writing, const struct doc *item)
         write_rename(&rows, item, rename);
         return;
     }
-    FOR_EACH (field, tree_at(item, "fields")) {
-        writing->is_shortened |= tree_is_true(field, "moreAuthors");
-        if (tree_at(field, "hunks.0.authors") != NULL) {
+    FOR_EACH (field, GET_LIST(item, DiffItem.fields)) {
+        writing->is_shortened |= GET_BOOL(field, FieldChange.moreAuthors);
+        if (HAS(GET_FIRST(field, FieldChange.hunks), Hunk.authors)) {
             tree_append(tree, &shared, *field);
         } else if (who != NULL &&
                    (revision_of(field) == 0 || revision_of(field) == revision_of(item))) {
@@ -121,12 +121,12 @@ static void write_item(struct history_printer *writing, const struct doc *item)
             add_to_group(tree, &groups, field);
         }
     }
-    if (tree_at(item, "deleted") != NULL) {
-        add_row(&rows, bytes_of_string("deleted"), tree_at(item, "deleted"));
+    if (HAS(item, DiffItem.deleted)) {
+        add_row(&rows, bytes_of_string("deleted"), GET(item, DiffItem.deleted));
     }
     if (who != NULL || groups.count + shared.count == 0) {
         add_row(&rows,
-            own.count == 0 ? tree_text(item, "change")
+            own.count == 0 ? GET_TEXT(item, DiffItem.change)
                            : history_command_fields(writing, &own, DIFF_VALUES, FIELDS_MAX),
             who);
     }
@@ -134,7 +134,7 @@ static void write_item(struct history_printer *writing, const struct doc *item)
         const struct doc *fields = &groups.members[i].value;
 
         add_row(&rows, history_command_fields(writing, fields, DIFF_LIST, FIELDS_MAX),
-            tree_at(&fields->elements[0], "who"));
+            GET(&fields->elements[0], FieldChange.who));
     }
     FOR_EACH (field, &shared) {
         write_shared_field(&rows, field);
@@ -145,7 +145,7 @@ static void write_item(struct history_printer *writing, const struct doc *item)
  * terminal, the totals replace a large table. */
 static void write_diff(struct history_printer *writing, const struct doc *answer)
 {
-    const struct doc *items = tree_at(answer, "items");
+    const struct doc *items = GET(answer, DiffResult.items);
     const struct change_print print = {
         .has_namespaces = writing->arguments->all_namespaces, .has_authors = true};
     bool has_stat =

@@ -10,6 +10,7 @@
 #include "cli/log_text.h"
 #include "history/releases/gitops_tracking.h"
 #include "history/replay/authors/impersonation.h"
+#include "schema/history/history_field.h"
 
 #define ACCOUNT_PREFIX "system:serviceaccount:"
 #define SHORT_PREFIX "sa:"
@@ -18,24 +19,24 @@ enum { FIELDS_MAX = 8 };
 
 struct bytes history_command_summary(struct history_printer *writing, const struct doc *item)
 {
-    const struct doc *fields = doc_get(item, bytes_of_string("fields"));
-    const struct doc *who = doc_get(item, bytes_of_string("who"));
+    const struct doc *fields = GET(item, Change.fields);
+    const struct doc *who = GET(item, Change.who);
     struct arena *arena = writing->tree.arena;
-    struct bytes reason = tree_text(who, "reason");
+    struct bytes reason = GET_TEXT(who, Author.reason);
     struct bytes what = tree_count(fields) == 0
-                            ? tree_text(item, "change")
+                            ? GET_TEXT(item, Change.change)
                             : history_command_fields(writing, fields, DIFF_SENTENCE, FIELDS_MAX);
 
-    if (tree_text(who, "pruned").size > 0) {
+    if (GET_TEXT(who, Author.pruned).size > 0) {
         what = text_format(
-            arena, "%.*s (pruned: %.*s)", TEXT_OF(what), TEXT_OF(tree_text(who, "pruned")));
+            arena, "%.*s (pruned: %.*s)", TEXT_OF(what), TEXT_OF(GET_TEXT(who, Author.pruned)));
     }
-    if (tree_is_true(who, "redacted") || tree_is_true(item, "erased")) {
+    if (GET_BOOL(who, Author.redacted) || GET_BOOL(item, Change.erased)) {
         what = text_format(arena, "%.*s (redacted)", TEXT_OF(what));
     }
-    if (tree_int(who, "back") != 0) {
+    if (GET_INT(who, Author.back) != 0) {
         what = text_format(
-            arena, "back to %lld: %.*s", (long long)tree_int(who, "back"), TEXT_OF(what));
+            arena, "back to %lld: %.*s", (long long)GET_INT(who, Author.back), TEXT_OF(what));
     }
     return reason.size == 0 ? what
                             : text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(what), TEXT_OF(reason));
@@ -52,17 +53,19 @@ struct bytes history_command_since(const char *period, struct arena *arena)
 
 struct bytes history_command_name(struct history_printer *writing, const struct doc *object)
 {
-    struct bytes namespace = tree_text(object, "namespace");
+    struct bytes namespace = GET_TEXT(object, HistoryObject.namespace);
     bool has_namespace = writing->arguments->all_namespaces && namespace.size > 0;
 
-    return text_format(writing->tree.arena, "%.*s/%.*s%s%.*s", TEXT_OF(tree_text(object, "type")),
-        TEXT_OF(tree_text(object, "name")), has_namespace ? " -n " : "",
+    return text_format(writing->tree.arena, "%.*s/%.*s%s%.*s",
+        TEXT_OF(GET_TEXT(object, HistoryObject.type)),
+        TEXT_OF(GET_TEXT(object, HistoryObject.name)), has_namespace ? " -n " : "",
         has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
 }
 
 struct bytes history_command_other_client(const struct doc *who, struct bytes title)
 {
-    const struct bytes client = tree_text(who, "with"), source = tree_text(who, "authorSource");
+    const struct bytes client = GET_TEXT(who, Author.with),
+                       source = GET_TEXT(who, Author.authorSource);
     struct gitops_release named;
 
     return (source.size == 0 || text_is(source, "audit")) &&
@@ -74,11 +77,11 @@ struct bytes history_command_other_client(const struct doc *who, struct bytes ti
 
 struct bytes history_command_client(struct history_printer *writing, const struct doc *who)
 {
-    const struct bytes title = tree_text(tree_at(who, "release"), "title");
+    const struct bytes title = GET_TEXT(who, Author.release.title);
     const struct bytes other = history_command_other_client(who, title);
 
     if (!writing->names_releases || title.size == 0 || text_begins(title, "apply:")) {
-        return tree_text(who, "with");
+        return GET_TEXT(who, Author.with);
     }
     return other.size > 0
                ? text_format(writing->tree.arena, "%.*s (%.*s)", TEXT_OF(other), TEXT_OF(title))
@@ -109,7 +112,7 @@ static struct bytes shorten_author(struct arena *arena, struct bytes name)
 static struct bytes find_client(struct history_printer *writing, const struct doc *who)
 {
     const struct bytes client = history_command_client(writing, who);
-    const struct bytes user = tree_text(who, "user");
+    const struct bytes user = GET_TEXT(who, Author.user);
     const struct bytes suffix = text_format(writing->tree.arena, ":%.*s", TEXT_OF(client));
 
     return is_narrow(writing) && suffix.size > 0 && text_begins(user, ACCOUNT_PREFIX) &&
@@ -120,11 +123,12 @@ static struct bytes find_client(struct history_printer *writing, const struct do
 
 void history_command_add_author(struct history_printer *writing, const struct doc *who)
 {
-    const struct doc *because = doc_get(who, bytes_of_string("because"));
-    const char *rule = tree_text(who, "webhook").size > 0 ? "webhook" : "policy";
+    const struct doc *because = GET(who, Author.because);
+    const char *rule =
+        GET_TEXT(who, Author.webhook).size > 0 ? KEY_OF(Author.webhook) : KEY_OF(Author.policy);
     struct bytes name = impersonation_author(writing->tree.arena, who);
-    struct bytes source = tree_text(who, "authorSource");
-    struct bytes login = log_text_login(who, tree_text(who, "credential"), writing->tree.arena);
+    struct bytes source = GET_TEXT(who, Author.authorSource);
+    struct bytes login = log_text_login(who, GET_TEXT(who, Author.credential), writing->tree.arena);
 
     if (is_narrow(writing)) {
         name = shorten_author(writing->tree.arena, name);
@@ -140,9 +144,9 @@ void history_command_add_author(struct history_printer *writing, const struct do
                                                                           : ""));
     if (tree_text(who, rule).size > 0) {
         text_table_format(&writing->table, "%s %.*s", rule, TEXT_OF(tree_text(who, rule)));
-    } else if (tree_int(because, "revision") != 0) {
-        text_table_format(
-            &writing->table, "caused by revision %lld", (long long)tree_int(because, "revision"));
+    } else if (GET_INT(because, AuthorCause.revision) != 0) {
+        text_table_format(&writing->table, "caused by revision %lld",
+            (long long)GET_INT(because, AuthorCause.revision));
     } else {
         text_table_add(&writing->table, find_client(writing, who));
     }

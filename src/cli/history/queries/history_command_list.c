@@ -3,14 +3,15 @@
  * reckon history: lists who changed what, newest first.
  */
 #include "cli/history/history_command.h"
-#include "schema/field/field.h"
+
+#include "schema/history/history_field.h"
 
 static void write_history(struct history_printer *writing, const struct doc *answer)
 {
     enum { OBJECT = 4 };
     static const char *const titles[] = {
         "REVISION", "TIME", "USER", "CLIENT", [OBJECT] = "OBJECT", "CHANGE"};
-    const struct doc *items = doc_get(answer, bytes_of_string("items"));
+    const struct doc *items = GET(answer, HistoryResult.items);
     struct text_table *table = &writing->table;
     bool is_one = history_command_is_single_object(writing->arguments);
 
@@ -24,18 +25,17 @@ static void write_history(struct history_printer *writing, const struct doc *ans
         text_table_end_line(table);
     }
     FOR_EACH (item, items) {
-        const struct doc *who = doc_get(item, bytes_of_string("who"));
-        text_table_format(table, "%lld", (long long)tree_int(who, "revision"));
-        text_table_add(table, tree_text(who, "time"));
-        if (tree_at(item, "release") != NULL) {
+        const struct doc *who = GET(item, HistoryItem.who);
+        text_table_format(table, "%lld", (long long)GET_INT(who, Author.revision));
+        text_table_add(table, GET_TEXT(who, Author.time));
+        if (HAS(item, HistoryItem.release)) {
             history_command_add_release(writing, item);
             text_table_end_line(table);
             continue;
         }
         history_command_add_author(writing, who);
         if (!is_one) {
-            text_table_add(
-                table, history_command_name(writing, doc_get(item, bytes_of_string("object"))));
+            text_table_add(table, history_command_name(writing, GET(item, HistoryItem.object)));
         }
         text_table_add(table, tree_at(item, "summary") != NULL
                                   ? tree_text(item, "summary")

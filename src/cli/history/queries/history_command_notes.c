@@ -6,15 +6,16 @@
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "cli/output/word_wrap.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 #define NOTE(...) word_wrap_format(stderr, __VA_ARGS__)
 
 int64_t history_command_count_unlisted(const struct doc *answer)
 {
-    const struct doc *range = tree_at(answer, "range");
+    const struct doc *range = GET(answer, HistoryResult.range);
 
-    return tree_int(range, "to") - tree_int(range, "after") - tree_count(tree_at(answer, "items"));
+    return GET_INT(range, HistoryRange.to) - GET_INT(range, HistoryRange.after) -
+           GET_COUNT(answer, HistoryResult.items);
 }
 
 static bool is_on_terminal(void)
@@ -26,35 +27,35 @@ static long long last_revision(const struct doc *items)
 {
     return tree_count(items) == 0
                ? 0
-               : tree_int(tree_at(&items->elements[items->count - 1], "who"), "revision");
+               : GET_INT(&items->elements[items->count - 1], Change.who.revision);
 }
 
 static void note_omissions(const struct doc *omissions)
 {
     FOR_EACH (omission, omissions) {
-        NOTE("Warning: %.*s.", TEXT_OF(tree_text(omission, "message")));
+        NOTE("Warning: %.*s.", TEXT_OF(GET_TEXT(omission, Omission.message)));
     }
 }
 
 static void note_incomplete(const struct doc *answer)
 {
-    FOR_EACH (omission, tree_at(answer, "omitted")) {
-        if (!text_is(tree_text(omission, "reason"), "permissions")) {
-            NOTE("Warning: %.*s.", TEXT_OF(tree_text(omission, "message")));
+    FOR_EACH (omission, GET_LIST(answer, HistoryResult.omitted)) {
+        if (!TEXT_IS(omission, Omission.reason, "permissions")) {
+            NOTE("Warning: %.*s.", TEXT_OF(GET_TEXT(omission, Omission.message)));
         }
     }
 }
 
 static void note_release(const struct doc *answer)
 {
-    if (tree_is_true(answer, "more")) {
+    if (GET_BOOL(answer, HistoryResult.more)) {
         NOTE("This release has too many changes to show: select some with TYPE.");
-    } else if (tree_is_true(answer, "restricted")) {
+    } else if (GET_BOOL(answer, HistoryResult.restricted)) {
         NOTE("You see only what you may list. With a role in one namespace, name it with -n.");
-    } else if (tree_count(tree_at(answer, "items")) == 0) {
+    } else if (GET_COUNT(answer, HistoryResult.items) == 0) {
         NOTE("No changes of this release were found.");
     }
-    if (tree_is_true(tree_at(answer, "release"), "truncated")) {
+    if (GET_BOOL(answer, HistoryResult.release.truncated)) {
         NOTE("Warning: the start of this release is no longer retained.");
     }
     note_incomplete(answer);
@@ -63,12 +64,13 @@ static void note_release(const struct doc *answer)
 static void note_entry(const struct query_question *question, const struct doc *answer)
 {
     const long long count = history_command_count_unlisted(answer);
-    const struct bytes release = tree_text(tree_at(answer, "items.0.who.release"), "id");
+    const struct bytes release =
+        GET_TEXT(GET_FIRST(answer, HistoryResult.items), HistoryItem.who.release.id);
 
     /* Only a user who may list everything is told whether there are other writes. */
-    if (tree_is_true(answer, "more")) {
+    if (GET_BOOL(answer, HistoryResult.more)) {
         NOTE("This entry has too many writes to show: select some with -n or TYPE.");
-    } else if (tree_is_true(answer, "restricted")) {
+    } else if (GET_BOOL(answer, HistoryResult.restricted)) {
         NOTE("You see only what you may list: try -n NAMESPACE, TYPE/NAME or --all.");
     } else if (question->namespace.size + question->type.size > 0) {
         NOTE("Any other writes of this entry are not shown: omit -n and TYPE.");
@@ -86,7 +88,7 @@ static void note_entry(const struct query_question *question, const struct doc *
 
 static void note_defaults(const struct query_question *question, const struct doc *answer)
 {
-    const bool is_empty = tree_count(tree_at(answer, "items")) == 0;
+    const bool is_empty = GET_COUNT(answer, HistoryResult.items) == 0;
     const struct schema_kind *kind =
         question->type.size > 0 ? schema_kind_named(question->type) : NULL;
     const bool is_in_namespace = question->namespace.size > 0 && question->name.size == 0 &&
@@ -109,48 +111,51 @@ static void note_defaults(const struct query_question *question, const struct do
 static bool spans_entries(const struct doc *items)
 {
     return tree_count(items) > 1 &&
-           tree_int(tree_at(items, "0.who"), "entry") !=
-               tree_int(tree_at(&items->elements[items->count - 1], "who"), "entry");
+           GET_INT(tree_at(items, "0"), Change.who.entry) !=
+               GET_INT(&items->elements[items->count - 1], Change.who.entry);
 }
 
 static void note_history(const struct query_question *question, const struct doc *answer)
 {
-    const struct doc *oldest = tree_at(answer, "oldest"), *items = tree_at(answer, "items");
+    const struct doc *oldest = GET(answer, HistoryResult.oldest),
+                     *items = GET(answer, HistoryResult.items);
 
-    if (tree_is_true(answer, "more") && spans_entries(items)) {
+    if (GET_BOOL(answer, HistoryResult.more) && spans_entries(items)) {
         NOTE("Older changes exist: use --last N to list more, or continue with --to %lld%s.",
             last_revision(items) - 1,
-            tree_is_true(answer, "splitsEntry") ? ", which lists the last entry again, in full"
-                                                : "");
-    } else if (tree_is_true(answer, "more")) {
+            GET_BOOL(answer, HistoryResult.splitsEntry)
+                ? ", which lists the last entry again, in full"
+                : "");
+    } else if (GET_BOOL(answer, HistoryResult.more)) {
         NOTE("Older changes exist: use --last N to list more.");
     }
     FOR_EACH (item, items) {
-        if (tree_at(item, "release") != NULL) {
+        if (HAS(item, HistoryItem.release)) {
             NOTE("Each release is one row: reckon show %.*s prints its objects.",
-                TEXT_OF(tree_text(tree_at(item, "release"), "title")));
+                TEXT_OF(GET_TEXT(item, HistoryItem.release.title)));
             break;
         }
     }
     if (oldest != NULL) {
         NOTE("Changes up to revision %lld (%.*s) are no longer retained. A backup may have them.",
-            (long long)tree_int(oldest, "revision"), TEXT_OF(tree_text(oldest, "time")));
+            (long long)GET_INT(oldest, HistoryPoint.revision),
+            TEXT_OF(GET_TEXT(oldest, HistoryPoint.time)));
     }
     if (question->grep.size > 0 && question->secrets.size == 0) {
         NOTE("The values of Secrets were not searched: add --show-secrets, which needs "
              "permission to read Secrets.");
     }
-    note_omissions(tree_at(answer, "omitted"));
+    note_omissions(GET(answer, HistoryResult.omitted));
 }
 
 static void note_why(const struct query_question *question, const struct doc *answer)
 {
-    if (tree_is_true(answer, "more")) {
+    if (GET_BOOL(answer, HistoryResult.more)) {
         NOTE("The chain reached its limit: run reckon why on the last object with --to %lld.",
-            last_revision(tree_at(answer, "steps")));
+            last_revision(GET(answer, WhyResult.steps)));
     } else {
         NOTE("The last step is revision %lld, which reckon show prints in full.",
-            last_revision(tree_at(answer, "steps")));
+            last_revision(GET(answer, WhyResult.steps)));
     }
     if (question->all.size == 0 && is_on_terminal()) {
         NOTE("Only the newest cause of each step is followed: add --all for the others.");
@@ -160,9 +165,9 @@ static void note_why(const struct query_question *question, const struct doc *an
 void history_command_print_notes(const struct query_question *question, const struct doc *answer)
 {
     (void)fflush(stdout);
-    if (tree_text(answer, "clamped").size > 0) {
+    if (GET_TEXT(answer, HistoryResult.clamped).size > 0) {
         NOTE("The start time is %.*s: starting at the oldest revision.",
-            TEXT_OF(tree_text(answer, "clamped")));
+            TEXT_OF(GET_TEXT(answer, HistoryResult.clamped)));
     }
     if (question->release.size > 0) {
         note_release(answer);
@@ -175,7 +180,7 @@ void history_command_print_notes(const struct query_question *question, const st
         note_why(question, answer);
     }
     if (question->verb == QUERY_WHY || question->verb == QUERY_BLAME) {
-        note_omissions(tree_at(answer, "omitted"));
+        note_omissions(GET(answer, HistoryResult.omitted));
     }
-    note_omissions(tree_at(answer, "notChecked"));
+    note_omissions(GET(answer, IncidentsResult.notChecked));
 }

@@ -6,16 +6,16 @@
 #include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
 #include "cli/output/word_wrap.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 /* "helm upgrade", "argocd sync" or "reckon apply". */
 static struct bytes action_of(struct arena *arena, const struct doc *release)
 {
-    const struct bytes tool = tree_text(release, "tool");
+    const struct bytes tool = GET_TEXT(release, Release.tool);
 
     return text_format(arena, "%.*s %.*s",
         TEXT_OF(text_is(tool, "apply") ? bytes_of_string("reckon") : tool),
-        TEXT_OF(tree_text(release, "action")));
+        TEXT_OF(GET_TEXT(release, Release.action)));
 }
 
 /* Whoever writes an Application's operation can name anybody in it, so that writer is shown too.
@@ -23,8 +23,8 @@ static struct bytes action_of(struct arena *arena, const struct doc *release)
 static struct bytes describe_start(
     struct arena *arena, const struct doc *release, struct bytes user)
 {
-    const struct bytes initiator = tree_text(release, "initiator");
-    const struct bytes requester = tree_text(release, "requester");
+    const struct bytes initiator = GET_TEXT(release, Release.initiator);
+    const struct bytes requester = GET_TEXT(release, Release.requester);
 
     if (requester.size == 0 || bytes_are_equal(requester, initiator.size > 0 ? initiator : user)) {
         return initiator.size > 0 && !bytes_are_equal(initiator, user)
@@ -37,20 +37,21 @@ static struct bytes describe_start(
 
 void history_command_add_release(struct history_printer *writing, const struct doc *item)
 {
-    const struct doc *release = tree_at(item, "release"), *who = tree_at(item, "who");
-    const struct bytes result = tree_text(release, "result"), reason = tree_text(who, "reason");
-    const struct bytes other = history_command_other_client(who, tree_text(release, "title"));
-    struct bytes text = tree_text(tree_at(release, "summary"), "text");
+    const struct doc *release = GET(item, HistoryItem.release), *who = GET(item, HistoryItem.who);
+    const struct bytes result = GET_TEXT(release, Release.result),
+                       reason = GET_TEXT(who, Author.reason);
+    const struct bytes other = history_command_other_client(who, GET_TEXT(release, Release.title));
+    struct bytes text = GET_TEXT(release, Release.summary.text);
     struct doc author = tree_shallow(&writing->tree, who);
     struct arena *arena = writing->tree.arena;
-    const struct bytes start = describe_start(arena, release, tree_text(who, "user"));
+    const struct bytes start = describe_start(arena, release, GET_TEXT(who, Author.user));
 
-    tree_set(&writing->tree, &author, "with",
+    SET_FIELD(&writing->tree, &author, Author.with,
         doc_string(other.size > 0 ? other : action_of(arena, release)));
-    (void)doc_object_remove(&author, bytes_of_string("release"));
+    (void)doc_object_remove(&author, KEY_BYTES(Author.release));
     history_command_add_author(writing, &author);
-    text_table_add(&writing->table, tree_text(release, "title"));
-    if (!text_is(result, "succeeded") || tree_is_true(release, "repeat")) {
+    text_table_add(&writing->table, GET_TEXT(release, Release.title));
+    if (!text_is(result, "succeeded") || GET_BOOL(release, Release.repeat)) {
         text = text_format(arena, "%.*s: %.*s",
             TEXT_OF(text_is(result, "succeeded") ? bytes_of_string("repeated") : result),
             TEXT_OF(text));
@@ -74,61 +75,69 @@ static void print_line(const char *label, struct bytes text)
 
 static void print_header(struct arena *arena, const struct doc *release, const struct doc *who)
 {
-    const struct doc *start = tree_at(release, "start"), *end = tree_at(release, "end");
-    const struct bytes user = tree_text(release, "user");
+    const struct doc *start = GET(release, Release.start), *end = GET(release, Release.end);
+    const struct bytes user = GET_TEXT(release, Release.user);
     const struct bytes started = describe_start(arena, release, user);
-    const bool has_commit = text_is(tree_text(release, "action"), "sync");
+    const bool has_commit = TEXT_IS(release, Release.action, "sync");
 
-    print_line("release ", tree_text(release, "id"));
-    print_line(
-        "Action:   ", text_format(arena, "%.*s, %.*s%s", TEXT_OF(action_of(arena, release)),
-                          TEXT_OF(tree_text(release, "result")),
-                          tree_is_true(release, "repeat") ? ", of what was already deployed" : ""));
+    print_line("release ", GET_TEXT(release, Release.id));
+    print_line("Action:   ",
+        text_format(arena, "%.*s, %.*s%s", TEXT_OF(action_of(arena, release)),
+            TEXT_OF(GET_TEXT(release, Release.result)),
+            GET_BOOL(release, Release.repeat) ? ", of what was already deployed" : ""));
     print_line("Author:   ", user.size > 0 ? user : bytes_of_string("unknown"));
-    print_line("Client:   ", history_command_other_client(who, tree_text(release, "title")));
-    print_line("Started:  ", started.size == 0 && tree_is_true(release, "automated")
+    print_line("Client:   ", history_command_other_client(who, GET_TEXT(release, Release.title)));
+    print_line("Started:  ", started.size == 0 && GET_BOOL(release, Release.automated)
                                  ? bytes_of_string("automatically")
                                  : started);
-    print_line("Date:     ", tree_text(start, "time"));
-    print_line("Ended:    ", tree_text(end, "time"));
-    print_line("Commit:   ", has_commit ? tree_text(release, "version") : bytes_of(NULL, 0));
-    print_line(
-        "Source:   ", tree_text(release, tree_at(release, "link") != NULL ? "link" : "repository"));
-    print_line("Previous: ", tree_text(release, "previous"));
-    print_line("Reason:   ", tree_text(who, "reason"));
+    print_line("Date:     ", GET_TEXT(start, HistoryPoint.time));
+    print_line("Ended:    ", GET_TEXT(end, HistoryPoint.time));
+    print_line("Commit:   ", has_commit ? GET_TEXT(release, Release.version) : bytes_of(NULL, 0));
+    print_line("Source:   ",
+        field_get_text(
+            release, HAS(release, Release.link) ? FIELD(Release.link) : FIELD(Release.repository)));
+    print_line("Previous: ", GET_TEXT(release, Release.previous));
+    print_line("Reason:   ", GET_TEXT(who, Author.reason));
 }
 
 static void print_summary(struct history_printer *writing, const struct doc *summary)
 {
     static const struct {
-        const char *key, *label;
-    } lists[] = {{"images", "Image:    "}, {"settings", "Setting:  "}};
-    static const char *const counted[][2] = {{"metadata", "other labels and annotations"},
-        {"versionLabels", "version labels"}, {"checksums", "checksums"}};
-    const struct doc *counts = tree_at(summary, "counts");
+        field_id list, count;
+        const char *label;
+    } lists[] = {{FIELD(ReleaseSummary.images), FIELD(ReleaseCounts.images), "Image:    "},
+        {FIELD(ReleaseSummary.settings), FIELD(ReleaseCounts.settings), "Setting:  "}};
+    static const struct {
+        field_id count;
+        const char *label;
+    } counted[] = {{FIELD(ReleaseCounts.metadata), "other labels and annotations"},
+        {FIELD(ReleaseCounts.versionLabels), "version labels"},
+        {FIELD(ReleaseCounts.checksums), "checksums"}};
+    const struct doc *counts = GET(summary, ReleaseSummary.counts);
     struct arena *arena = writing->tree.arena;
     struct bytes rest = bytes_of_string("");
 
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        const struct doc *list = tree_at(summary, lists[i].key);
-        const long long more = tree_int(counts, lists[i].key) - tree_count(list);
+        const struct doc *list = field_get(summary, lists[i].list);
+        const long long more = field_get_int(counts, lists[i].count) - tree_count(list);
 
         FOR_EACH (entry, list) {
-            const struct doc *object = tree_at(entry, "object");
+            const struct doc *object = GET(entry, ReleaseSummaryItem.object);
 
             print_line(lists[i].label,
-                text_format(arena, "%.*s/%.*s: %.*s", TEXT_OF(tree_text(object, "type")),
-                    TEXT_OF(tree_text(object, "name")), TEXT_OF(tree_text(entry, "text"))));
+                text_format(arena, "%.*s/%.*s: %.*s", TEXT_OF(GET_TEXT(object, HistoryObject.type)),
+                    TEXT_OF(GET_TEXT(object, HistoryObject.name)),
+                    TEXT_OF(GET_TEXT(entry, ReleaseSummaryItem.text))));
         }
         print_line(
             lists[i].label, more > 0 ? text_format(arena, "%lld more", more) : bytes_of(NULL, 0));
     }
     for (size_t i = 0; i < sizeof counted / sizeof counted[0]; i++) {
-        const long long count = tree_int(counts, counted[i][0]);
+        const long long count = field_get_int(counts, counted[i].count);
 
         if (count > 0) {
             rest = text_format(arena, "%.*s%s%s (%lld)", TEXT_OF(rest), rest.size > 0 ? ", " : "",
-                counted[i][1], count);
+                counted[i].label, count);
         }
     }
     print_line("Also:     ", rest);
@@ -136,7 +145,7 @@ static void print_summary(struct history_printer *writing, const struct doc *sum
 
 static bool is_hook(const struct doc *item)
 {
-    return text_is(tree_text(tree_at(item, "who.release"), "role"), "hook");
+    return TEXT_IS(item, HistoryItem.who.release.role, "hook");
 }
 
 /* Print the changes of the hooks or of the other objects, oldest first. */
@@ -158,10 +167,12 @@ static void print_changes(struct tree *tree, const struct doc *items, bool are_h
 
 void history_command_write_release(struct history_printer *writing, const struct doc *answer)
 {
-    const struct doc *release = tree_at(answer, "release"), *items = tree_at(answer, "items");
+    const struct doc *release = GET(answer, HistoryResult.release),
+                     *items = GET(answer, HistoryResult.items);
 
-    print_header(writing->tree.arena, release, tree_at(items, "0.who"));
-    print_summary(writing, tree_at(release, "summary"));
+    print_header(
+        writing->tree.arena, release, GET(GET_FIRST(answer, HistoryResult.items), HistoryItem.who));
+    print_summary(writing, GET(release, Release.summary));
     print_changes(&writing->tree, items, false);
     print_changes(&writing->tree, items, true);
 }

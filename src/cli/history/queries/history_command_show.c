@@ -11,7 +11,7 @@
 #include "history/query/query_history.h"
 #include "history/releases/release.h"
 #include "history/replay/authors/impersonation.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 static void print_line(const char *label, struct bytes text)
 {
@@ -29,31 +29,27 @@ static void print_revision(const char *label, int64_t revision)
 
 static void print_author(struct arena *arena, const struct doc *who)
 {
-    const struct bytes address = tree_text(who, "address"), source = tree_text(who, "authorSource");
+    const struct bytes address = GET_TEXT(who, Author.address),
+                       source = GET_TEXT(who, Author.authorSource);
 
     print_line(
         "Author:   ", text_format(arena, "%.*s%s%.*s%s", TEXT_OF(impersonation_author(arena, who)),
                           address.size > 0 ? " from " : "", TEXT_OF(address),
                           text_is(source, "fieldManager") ? " (field manager)" : ""));
-    print_line("Login:    ", log_text_login(who, tree_text(who, "credential"), arena));
-    print_line("Client:   ", tree_text(who, "with"));
-    if (!text_is(tree_text(who, "with"), "reckon apply")) {
-        print_line("Release:  ", tree_text(tree_at(who, "release"), "id"));
+    print_line("Login:    ", log_text_login(who, GET_TEXT(who, Author.credential), arena));
+    print_line("Client:   ", GET_TEXT(who, Author.with));
+    if (!TEXT_IS(who, Author.with, "reckon apply")) {
+        print_line("Release:  ", GET_TEXT(who, Author.release.id));
     }
-    print_line("Session:  ", tree_text(who, "session"));
-    print_line("Date:     ", tree_text(who, "time"));
-    print_revision("Cause:    ", tree_int(tree_at(who, "because"), "revision"));
-    print_revision("Back to:  ", tree_int(who, "back"));
-    print_line("Pruned:   ", tree_text(who, "pruned"));
-    if (tree_is_true(who, "redacted")) {
+    print_line("Session:  ", GET_TEXT(who, Author.session));
+    print_line("Date:     ", GET_TEXT(who, Author.time));
+    print_revision("Cause:    ", GET_INT(who, Author.because.revision));
+    print_revision("Back to:  ", GET_INT(who, Author.back));
+    print_line("Pruned:   ", GET_TEXT(who, Author.pruned));
+    if (GET_BOOL(who, Author.redacted)) {
         (void)printf("Redacted: part of this change was erased from the log\n");
     }
-    print_line("Reason:   ", tree_text(who, "reason"));
-}
-
-static int64_t number_of(const struct doc *item, const char *name)
-{
-    return tree_int(tree_at(item, "who"), name);
+    print_line("Reason:   ", GET_TEXT(who, Author.reason));
 }
 
 static void print_paragraph(struct buffer *text)
@@ -64,9 +60,8 @@ static void print_paragraph(struct buffer *text)
 
 static bool is_bookkeeping(const struct doc *item)
 {
-    return text_is(tree_text(item, "change"), "changed") &&
-           tree_count(tree_at(item, "fields")) == 0 && !tree_is_true(item, "erased") &&
-           !tree_is_true(tree_at(item, "who"), "redacted");
+    return TEXT_IS(item, Change.change, "changed") && GET_COUNT(item, Change.fields) == 0 &&
+           !GET_BOOL(item, Change.erased) && !GET_BOOL(item, Change.who.redacted);
 }
 
 /* `items` are changes of one entry, in ascending order. */
@@ -80,14 +75,15 @@ static enum err print_entry(struct history_printer *writing, const struct doc *i
     enum err err = ERR_OK;
 
     (void)printf("%s%srevision %lld", writing->is_continued ? "\n" : "",
-        style.has_colour ? "\033[33m" : "", (long long)number_of(items->elements, "revision"));
+        style.has_colour ? "\033[33m" : "",
+        (long long)GET_INT(items->elements, Change.who.revision));
     if (items->count > 1) {
-        (void)printf(
-            " to %lld", (long long)number_of(&items->elements[items->count - 1], "revision"));
+        (void)printf(" to %lld",
+            (long long)GET_INT(&items->elements[items->count - 1], Change.who.revision));
     }
     (void)printf("%s\n", style.has_colour ? "\033[0m" : "");
     writing->is_continued = true;
-    print_author(writing->tree.arena, tree_at(items->elements, "who"));
+    print_author(writing->tree.arena, GET(items->elements, Change.who));
     if (items->count >= CHANGE_PRINT_STAT_MIN) {
         err = change_print_stat(&print, items, &text);
         print_paragraph(&text);
@@ -97,7 +93,7 @@ static enum err print_entry(struct history_printer *writing, const struct doc *i
 
         err = change_print_item(&print, item, &text);
         print_paragraph(&text);
-        if (tree_at(item, "fields") == NULL && !text_is(tree_text(item, "change"), "removed")) {
+        if (!HAS(item, Change.fields) && !TEXT_IS(item, Change.change, "removed")) {
             (void)printf("  The server is too old to send its fields: use reckon diff.\n");
         } else if (is_bookkeeping(item)) {
             (void)printf("  Only omitted fields changed, such as managedFields or the annotation\n"
@@ -109,15 +105,15 @@ static enum err print_entry(struct history_printer *writing, const struct doc *i
 
 void history_command_write_patches(struct history_printer *writing, const struct doc *answer)
 {
-    const struct doc *items = tree_at(answer, "items");
+    const struct doc *items = GET(answer, HistoryResult.items);
     struct tree *tree = &writing->tree;
 
     for (uint32_t first = 0, end = 0; tree->err == ERR_OK && first < tree_count(items);
          first = end) {
         struct doc entry = doc_array();
 
-        while (end < items->count && number_of(&items->elements[first], "entry") ==
-                                         number_of(&items->elements[end], "entry")) {
+        while (end < items->count && GET_INT(&items->elements[first], Change.who.entry) ==
+                                         GET_INT(&items->elements[end], Change.who.entry)) {
             end++;
         }
         for (uint32_t i = 0; i < end - first; i++) {

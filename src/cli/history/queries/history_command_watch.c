@@ -14,7 +14,7 @@
 #include "cli/output/shown_print.h"
 #include "cli/output/word_wrap.h"
 #include "history/query/query_history.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 /* The failures in a row are enough for the restart of a server. */
 enum { ARENA_MAX = 1 << 30, POLL_MS = 1000, FAILURES_MAX = 30 };
@@ -44,7 +44,7 @@ static enum err print_changes(struct watch *watch, struct arena *arena, const st
         }
         return printer->tree.err;
     }
-    tree_set(&printer->tree, &answer, "items", ascending);
+    SET_FIELD(&printer->tree, &answer, HistoryResult.items, ascending);
     buffer_clear(&printer->table.text);
     watch->on_answered(printer, &answer);
     printer->is_continued = true;
@@ -56,23 +56,22 @@ static enum err poll_once(struct watch *watch)
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc answer = doc_null();
     enum err err = history_command_query_history(&watch->arguments, &arena, &answer, &watch->error);
-    const struct doc *items = tree_at(&answer, "items");
+    const struct doc *items = GET(&answer, HistoryResult.items);
 
     if (err != ERR_OK) {
         return err;
     }
-    if (tree_is_true(&answer, "more") && tree_count(items) > 0) {
+    if (GET_BOOL(&answer, HistoryResult.more) && tree_count(items) > 0) {
         word_wrap_format(stderr,
             "Changes before the next one are left out: list them with --to %lld.",
-            (long long)tree_int(tree_at(&items->elements[items->count - 1], "who"), "revision") -
-                1);
+            (long long)GET_INT(&items->elements[items->count - 1], HistoryItem.who.revision) - 1);
     }
     if (watch->cursor[0] == '\0') {
         word_wrap_format(stderr, "Watching%s. reckon show REVISION prints a change in full.",
-            tree_is_true(&answer, "restricted") ? " the resources that you may list" : "");
+            GET_BOOL(&answer, HistoryResult.restricted) ? " the resources that you may list" : "");
     }
     (void)snprintf(watch->cursor, sizeof watch->cursor, "%lld",
-        (long long)tree_int(tree_at(&answer, "range"), "to"));
+        (long long)GET_INT(&answer, HistoryResult.range.to));
     watch->arguments.period = watch->cursor;
     watch->arguments.newest = QUERY_HISTORY_MAX;
     err = tree_count(items) > 0 ? print_changes(watch, &arena, items) : ERR_OK;

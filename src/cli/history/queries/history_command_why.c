@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "history/replay/authors/impersonation.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum { FIELDS_MAX = 4 };
 
@@ -23,7 +23,7 @@ static const struct {
 
 static const char *describe_end(const struct doc *step)
 {
-    struct bytes end = tree_text(step, "end");
+    struct bytes end = GET_TEXT(step, WhyStep.end);
 
     for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
         if (text_is(end, ends[i].end)) {
@@ -36,16 +36,13 @@ static const char *describe_end(const struct doc *step)
 /* The name of the step's object, or "it" if that is the object that the user asked about. */
 static struct bytes object_of(struct history_printer *writing, const struct doc *step)
 {
-    struct bytes name = history_command_name(writing, doc_get(step, bytes_of_string("object")));
+    struct bytes name = history_command_name(writing, GET(step, WhyStep.object));
     const char *operand = writing->arguments->operands[0];
     const char *slash = strchr(operand, '/');
 
-    return slash != NULL &&
-                   text_is(
-                       tree_text(doc_get(step, bytes_of_string("object")), "name"), slash + 1) &&
+    return slash != NULL && TEXT_IS(step, WhyStep.object.name, slash + 1) &&
                    schema_kind_named(bytes_of(operand, (size_t)(slash - operand))) ==
-                       schema_kind_named(
-                           tree_text(doc_get(step, bytes_of_string("object")), "type"))
+                       schema_kind_named(GET_TEXT(step, WhyStep.object.type))
                ? bytes_of_string("it")
                : name;
 }
@@ -55,14 +52,14 @@ static struct bytes node_of_binding(const struct doc *fields)
 {
     const struct doc *first = tree_count(fields) == 1 ? &fields->elements[0] : NULL;
 
-    return text_is(tree_text(first, "path"), "spec.nodeName") ? tree_text(first, "after")
-                                                              : bytes_of(NULL, 0);
+    return TEXT_IS(first, FieldChange.path, "spec.nodeName") ? GET_TEXT(first, FieldChange.after)
+                                                             : bytes_of(NULL, 0);
 }
 
 /* Describe a step: "created it", "bound it to node1" or "changed deployment/web: FIELDS". */
 static struct bytes describe_change(struct history_printer *writing, const struct doc *step)
 {
-    const struct doc *fields = doc_get(step, bytes_of_string("fields"));
+    const struct doc *fields = GET(step, WhyStep.fields);
     struct bytes object = object_of(writing, step), node = node_of_binding(fields);
     struct arena *arena = writing->tree.arena;
 
@@ -70,7 +67,8 @@ static struct bytes describe_change(struct history_printer *writing, const struc
         return text_format(arena, "bound %.*s to %.*s", TEXT_OF(object), TEXT_OF(node));
     }
     if (tree_count(fields) == 0) {
-        return text_format(arena, "%.*s %.*s", TEXT_OF(tree_text(step, "change")), TEXT_OF(object));
+        return text_format(
+            arena, "%.*s %.*s", TEXT_OF(GET_TEXT(step, WhyStep.change)), TEXT_OF(object));
     }
     return text_format(arena, "changed %.*s: %.*s", TEXT_OF(object),
         TEXT_OF(history_command_fields(writing, fields, DIFF_SENTENCE, FIELDS_MAX)));
@@ -79,19 +77,19 @@ static struct bytes describe_change(struct history_printer *writing, const struc
 /* Describe a step in full, with the client command, field manager and reason if they are known. */
 static struct bytes describe_step(struct history_printer *writing, const struct doc *step)
 {
-    const struct doc *who = doc_get(step, bytes_of_string("who"));
+    const struct doc *who = GET(step, WhyStep.who);
     struct bytes what = describe_change(writing, step), with = history_command_client(writing, who);
-    struct bytes reason = tree_text(who, "reason"), manager = tree_text(step, "manager");
+    struct bytes reason = GET_TEXT(who, Author.reason), manager = GET_TEXT(step, WhyStep.manager);
     struct arena *arena = writing->tree.arena;
     const char *end = describe_end(step);
 
-    if (tree_text(who, "reactor").size == 0 && with.size > 0) {
+    if (GET_TEXT(who, Author.reactor).size == 0 && with.size > 0) {
         what = text_format(arena, "%.*s: %.*s", TEXT_OF(with), TEXT_OF(what));
     }
     if (manager.size > 0) {
         what = text_format(arena, "%.*s (field manager %.*s)", TEXT_OF(what), TEXT_OF(manager));
     }
-    if (tree_is_true(step, "inferred")) {
+    if (GET_BOOL(step, WhyStep.inferred)) {
         what = text_format(arena, "%.*s (inferred)", TEXT_OF(what));
     }
     if (reason.size > 0) {
@@ -102,14 +100,16 @@ static struct bytes describe_step(struct history_printer *writing, const struct 
 
 static void write_why(struct history_printer *writing, const struct doc *answer)
 {
-    const struct doc *steps = doc_get(answer, bytes_of_string("steps"));
-    const char *number = terminal_style_of(stdout).columns > 0 ? "revision" : "entry";
+    const struct doc *steps = GET(answer, WhyResult.steps);
+    const char *number =
+        terminal_style_of(stdout).columns > 0 ? KEY_OF(Author.revision) : KEY_OF(Author.entry);
     struct text_table *table = &writing->table;
 
     writing->names_releases = terminal_style_of(stdout).columns > 0;
     FOR_EACH (step, steps) {
-        const struct doc *who = doc_get(step, bytes_of_string("who"));
-        struct bytes controller = tree_text(who, "reactor"), address = tree_text(who, "address");
+        const struct doc *who = GET(step, WhyStep.who);
+        struct bytes controller = GET_TEXT(who, Author.reactor),
+                     address = GET_TEXT(who, Author.address);
 
         /* Scripts may rely on the entry, but the other commands take a revision. */
         text_table_format(table, "%s %lld", number, (long long)tree_int(who, number));

@@ -4,15 +4,16 @@
 #include "base/text.h"
 #include "cli/history/rollback/plan_print.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_doc.h"
 
 enum { NAMED_MAX = 5 };
 
 static struct object_key key_of(const struct doc *item)
 {
-    return (struct object_key){tree_text(item, "group"), tree_text(item, "resource"),
-        tree_text(item, "namespace"), tree_text(item, "name")};
+    return (struct object_key){GET_TEXT(item, PlanObject.group),
+        GET_TEXT(item, PlanObject.resource), GET_TEXT(item, PlanObject.namespace),
+        GET_TEXT(item, PlanObject.name)};
 }
 
 static const struct schema_kind *kind_of(const struct doc *item)
@@ -24,7 +25,7 @@ static const struct schema_kind *kind_of(const struct doc *item)
 
 /* Whether `items` has one for the object of `item` whose `member` is `value`. */
 static bool has_item(
-    const struct doc *items, const struct doc *item, const char *member, const char *value)
+    const struct doc *items, const struct doc *item, field_id member, const char *value)
 {
     const struct object_key key = key_of(item);
 
@@ -34,7 +35,7 @@ static bool has_item(
         if (bytes_are_equal(found.name, key.name) &&
             bytes_are_equal(found.namespace, key.namespace) &&
             bytes_are_equal(found.resource, key.resource) &&
-            bytes_are_equal(found.group, key.group) && text_is(tree_text(other, member), value)) {
+            bytes_are_equal(found.group, key.group) && field_text_is(other, member, value)) {
             return true;
         }
     }
@@ -50,28 +51,29 @@ struct counts {
 
 static struct counts count_deletions(const struct doc *plan)
 {
-    const struct doc *changes = tree_at(plan, "changes");
+    const struct doc *changes = GET(plan, Plan.changes);
     struct counts counts = {0};
 
     FOR_EACH (change, changes) {
         const struct schema_kind *kind = kind_of(change);
 
-        if (text_is(tree_text(change, "action"), "delete")) {
+        if (TEXT_IS(change, PlanChange.action, "delete")) {
             counts.objects++;
             counts.pods += kind != NULL && kind->builtin == KIND_POD;
         }
     }
-    FOR_EACH (consequence, tree_at(plan, "consequences")) {
+    FOR_EACH (consequence, GET_LIST(plan, Plan.consequences)) {
         const struct schema_kind *kind = kind_of(consequence);
-        struct bytes effect = tree_text(consequence, "effect");
+        struct bytes effect = GET_TEXT(consequence, Consequence.effect);
         bool is_claim = kind != NULL && kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM;
 
         counts.has_operator |= text_is(effect, "unknown");
-        counts.pods += text_is(effect, "deletePods") ? tree_int(consequence, "pods") : 0;
+        counts.pods += text_is(effect, "deletePods") ? GET_INT(consequence, Consequence.pods) : 0;
         /* An incomplete prediction also lists the claims that might lose their data. */
         if (text_is(effect, "delete") ||
-            (text_is(effect, "deleteData") && !tree_is_true(plan, "incomplete"))) {
-            counts.objects += !is_claim || !has_item(changes, consequence, "action", "delete");
+            (text_is(effect, "deleteData") && !GET_BOOL(plan, Plan.incomplete))) {
+            counts.objects +=
+                !is_claim || !has_item(changes, consequence, FIELD(PlanChange.action), "delete");
         }
     }
     return counts;
@@ -87,9 +89,9 @@ static struct bytes append_count(
 struct bytes plan_deletions_summary(const struct doc *plan, struct arena *arena)
 {
     const struct counts counts = count_deletions(plan);
-    const long long restarts = (long long)tree_int(plan, "restarts");
-    const bool is_partial = tree_is_true(plan, "incomplete") || tree_int(plan, "omitted") > 0 ||
-                            tree_int(plan, "refused") > 0 || counts.has_operator;
+    const long long restarts = (long long)GET_INT(plan, Plan.restarts);
+    const bool is_partial = GET_BOOL(plan, Plan.incomplete) || GET_INT(plan, Plan.omitted) > 0 ||
+                            GET_INT(plan, Plan.refused) > 0 || counts.has_operator;
     const char *lead = is_partial ? "at least " : "";
     struct bytes text = bytes_of_string("");
 
@@ -119,7 +121,8 @@ static bool is_operand(const struct arguments *arguments, const struct doc *item
         struct bytes name = bytes_of_string(arguments->operands[i]), type;
 
         /* Only the server resolves custom kinds, so any two of them count as equal. */
-        if (text_next(&name, '/', &type) && bytes_are_equal(name, tree_text(item, "name"))) {
+        if (text_next(&name, '/', &type) &&
+            bytes_are_equal(name, GET_TEXT(item, PlanObject.name))) {
             const struct schema_kind *typed = schema_kind_named(type), *kind = kind_of(item);
 
             if (typed == NULL || kind == NULL ? typed == kind
@@ -136,7 +139,8 @@ static bool is_namespace_or_workload(const struct doc *plan, const struct doc *i
     const struct schema_kind *kind = kind_of(item);
 
     if (kind == NULL) { /* A custom resource is a workload if it has pods. */
-        return has_item(tree_at(plan, "consequences"), item, "effect", "deletePods");
+        return has_item(
+            GET(plan, Plan.consequences), item, FIELD(Consequence.effect), "deletePods");
     }
     switch (kind->builtin) {
     case KIND_CRON_JOB:
@@ -156,10 +160,10 @@ static bool is_namespace_or_workload(const struct doc *plan, const struct doc *i
 
 static bool is_deletion(const struct doc *item)
 {
-    struct bytes action = tree_text(item, "action");
+    struct bytes action = GET_TEXT(item, PlanChange.action);
 
     return text_is(action, "delete") || text_is(action, "replace") ||
-           text_is(tree_text(item, "effect"), "delete");
+           TEXT_IS(item, Consequence.effect, "delete");
 }
 
 struct names {
@@ -170,19 +174,20 @@ struct names {
 
 static void add_name(struct names *names, const struct doc *item)
 {
-    struct bytes namespace = tree_text(item, "namespace");
+    struct bytes namespace = GET_TEXT(item, PlanObject.namespace);
 
     if (++names->count <= NAMED_MAX) {
         names->text = text_format(names->arena, "%.*s%s%.*s/%.*s%s%.*s", TEXT_OF(names->text),
             names->count > 1 ? ", " : "", TEXT_OF(plan_print_type(item, names->arena)),
-            TEXT_OF(tree_text(item, "name")), namespace.size > 0 ? " -n " : "", TEXT_OF(namespace));
+            TEXT_OF(GET_TEXT(item, PlanObject.name)), namespace.size > 0 ? " -n " : "",
+            TEXT_OF(namespace));
     }
 }
 
 struct bytes plan_deletions_critical(
     const struct doc *plan, const struct arguments *arguments, struct arena *arena)
 {
-    const struct doc *const lists[] = {tree_at(plan, "changes"), tree_at(plan, "consequences")};
+    const struct doc *const lists[] = {GET(plan, Plan.changes), GET(plan, Plan.consequences)};
     struct names names = {.arena = arena, .text = bytes_of_string("")};
 
     /* The operands come first, so that they are always named. */

@@ -14,7 +14,7 @@
 #include "history/breakage/breakage_verdict.h"
 #include "history/diff/diff.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_doc.h"
 
 enum { FIELDS_MAX = 8 /* In the row of one object. */ };
@@ -26,14 +26,14 @@ struct row {
 /* "configmap/settings", with its namespace if the plan can span several. */
 static struct bytes name_of(const struct plan_print *print, const struct doc *change)
 {
-    struct bytes namespace = tree_text(change, "namespace");
+    struct bytes namespace = GET_TEXT(change, PlanObject.namespace);
     bool has_namespace = print->has_namespaces && namespace.size > 0;
 
-    if (tree_text(change, "name").size == 0) {
+    if (GET_TEXT(change, PlanObject.name).size == 0) {
         return bytes_of_string("(hidden)");
     }
     return text_format(print->arena, "%.*s/%.*s%s%.*s",
-        TEXT_OF(plan_print_type(change, print->arena)), TEXT_OF(tree_text(change, "name")),
+        TEXT_OF(plan_print_type(change, print->arena)), TEXT_OF(GET_TEXT(change, PlanObject.name)),
         has_namespace ? " -n " : "", has_namespace ? (int)namespace.size : 0,
         (const char *)namespace.base);
 }
@@ -48,8 +48,8 @@ static struct diff_summary summarize(const struct plan_print *print, const struc
     diff_read(&tree, change_print_fields(change), &diff);
     diff_put_metadata_last(&tree, &diff);
     if (diff.count == 0) {
-        summary.text = tree_text(change, "words");
-    } else if (!print->has_all_fields || diff.count == 1 || tree_at(change, "renamed") != NULL ||
+        summary.text = GET_TEXT(change, PlanChange.words);
+    } else if (!print->has_all_fields || diff.count == 1 || HAS(change, PlanChange.renamed) ||
                diff.count > FIELDS_MAX) {
         summary = diff_summarize(&tree, &diff, DIFF_LIST, FIELDS_MAX);
     } else {
@@ -70,11 +70,12 @@ static struct diff_summary summarize(const struct plan_print *print, const struc
 static struct bytes describe_change(const struct plan_print *print, const struct doc *change)
 {
     struct bytes summary = summarize(print, change).text;
-    struct bytes why = tree_text(change, "why"), rename = change_print_rename(change, print->arena);
+    struct bytes why = GET_TEXT(change, PlanChange.why),
+                 rename = change_print_rename(change, print->arena);
     struct bytes text = text_format(print->arena, "%.*s%s%.*s", TEXT_OF(summary),
         summary.size > 0 && why.size > 0 ? "; " : "", TEXT_OF(why));
 
-    if (text_is(tree_text(change, "action"), "delete")) {
+    if (TEXT_IS(change, PlanChange.action, "delete")) {
         text = print->is_forward ? why
                                  : text_format(print->arena, "created since%s%.*s",
                                        why.size > 0 ? "; " : "", TEXT_OF(why));
@@ -83,10 +84,10 @@ static struct bytes describe_change(const struct plan_print *print, const struct
         text = text_format(
             print->arena, "%.*s%s%.*s", TEXT_OF(rename), text.size > 0 ? "; " : "", TEXT_OF(text));
     }
-    if (text.size == 0 && text_is(tree_text(change, "action"), "change")) {
+    if (text.size == 0 && TEXT_IS(change, PlanChange.action, "change")) {
         text = bytes_of_string("only the field managers");
     }
-    FOR_EACH (reader, tree_at(change, "keptBy")) {
+    FOR_EACH (reader, GET_LIST(change, PlanChange.keptBy)) {
         text = text_format(print->arena, "%.*s%s%.*s", TEXT_OF(text),
             INDEX_OF(reader) == 0 ? "\n          old values stay in use until restart: pod/"
                                   : ", pod/",
@@ -104,13 +105,13 @@ static struct row row_of_consequence(const struct plan_print *print, const struc
         {"restartPods", "restart", "restarted"}, {"deletePods", "stop", "deleted"},
         {"runJob", "run", NULL}, {"unschedulablePods", "PENDING", "would not fit: "},
         {"refusedPods", "REFUSED", NULL}, {"warning", "WARNING", NULL}};
-    long long pods = (long long)tree_int(consequence, "pods");
-    struct row row = {.label = tree_text(consequence, "effect"),
+    long long pods = (long long)GET_INT(consequence, Consequence.pods);
+    struct row row = {.label = GET_TEXT(consequence, Consequence.effect),
         .name = name_of(print, consequence),
-        .text = tree_text(consequence, "why")};
+        .text = GET_TEXT(consequence, Consequence.why)};
 
     for (size_t i = 0; i < sizeof effects / sizeof effects[0]; i++) {
-        if (!text_is(tree_text(consequence, "effect"), effects[i].effect)) {
+        if (!TEXT_IS(consequence, Consequence.effect, effects[i].effect)) {
             continue;
         }
         row.label = bytes_of_string(effects[i].label);
@@ -124,7 +125,7 @@ static struct row row_of_consequence(const struct plan_print *print, const struc
 
 static struct row row_of_change(const struct plan_print *print, const struct doc *change)
 {
-    return (struct row){.label = tree_text(change, "action"),
+    return (struct row){.label = GET_TEXT(change, PlanChange.action),
         .name = name_of(print, change),
         .text = describe_change(print, change)};
 }
@@ -185,12 +186,12 @@ static void print_changes(const struct plan_print *print, const struct doc *chan
 
     for (uint32_t at = 0; at < tree_count(changes) && changes->type == DOC_ARRAY;
          at += entry.count) {
-        const int64_t number = tree_int(&changes->elements[at], "entry");
+        const int64_t number = GET_INT(&changes->elements[at], PlanChange.entry);
 
         entry.elements = &changes->elements[at];
         entry.count = 1;
         while (at + entry.count < changes->count &&
-               tree_int(&entry.elements[entry.count], "entry") == number) {
+               GET_INT(&entry.elements[entry.count], PlanChange.entry) == number) {
             entry.count++;
         }
         if (number > 0) {
@@ -206,19 +207,20 @@ static void print_details(const struct plan_print *print, const struct doc *answ
     struct tree tree = {.arena = print->arena};
     struct doc items = doc_array();
 
-    FOR_EACH (change, tree_at(answer, "changes")) {
+    FOR_EACH (change, GET_LIST(answer, Plan.changes)) {
         if (summarize(print, change).is_shortened) {
             struct doc item = tree_shallow(&tree, change), object = tree_shallow(&tree, change);
 
-            tree_set(&tree, &object, "type", doc_string(plan_print_type(change, print->arena)));
-            tree_set(&tree, &item, "object", object);
-            tree_set(&tree, &item, "change", doc_text("changes"));
+            SET_FIELD(&tree, &object, HistoryObject.type,
+                doc_string(plan_print_type(change, print->arena)));
+            SET_FIELD(&tree, &item, Change.object, object);
+            SET_FIELD(&tree, &item, Change.change, doc_text("changes"));
             tree_append(&tree, &items, item);
         }
     }
-    if (items.count > 0 && tree_int(answer, "revision") != 0) {
+    if (items.count > 0 && GET_INT(answer, Plan.revision) != 0) {
         printf("Some changes are summarized: `reckon show %lld` prints them in full.\n",
-            (long long)tree_int(answer, "revision"));
+            (long long)GET_INT(answer, Plan.revision));
     } else if (items.count > 0 && tree.err == ERR_OK) {
         printf("\n");
         tree.err = change_print_all(
@@ -234,11 +236,11 @@ static void note_new_objects(const struct doc *answer)
 {
     bool creates = false, recreates = false;
 
-    FOR_EACH (change, tree_at(answer, "changes")) {
-        const struct bytes action = tree_text(change, "action");
+    FOR_EACH (change, GET_LIST(answer, Plan.changes)) {
+        const struct bytes action = GET_TEXT(change, PlanChange.action);
 
-        creates |= text_is(action, "create") && tree_at(change, "renamed") == NULL;
-        recreates |= text_is(action, "undelete") && tree_at(change, "fields") == NULL;
+        creates |= text_is(action, "create") && !HAS(change, PlanChange.renamed);
+        recreates |= text_is(action, "undelete") && !HAS(change, PlanChange.fields);
     }
     if (creates) {
         word_wrap_format(
@@ -247,36 +249,36 @@ static void note_new_objects(const struct doc *answer)
         word_wrap_format(stderr,
             "The contents of recreated objects are not shown: `reckon diff %lld.. TYPE/NAME` "
             "prints them.",
-            (long long)tree_int(answer, "to"));
+            (long long)GET_INT(answer, RollbackResult.to));
     }
 }
 
 static void print_consequences(const struct plan_print *print, const struct doc *answer)
 {
-    const struct doc *consequences = tree_at(answer, "consequences");
+    const struct doc *consequences = GET(answer, Plan.consequences);
 
     if (tree_count(consequences) > 0) {
         printf("Consequences:\n");
         print_table(print, consequences, row_of_consequence);
     }
-    if (tree_int(answer, "omitted") > 0) {
-        printf("... and %lld more.\n", (long long)tree_int(answer, "omitted"));
+    if (GET_INT(answer, Plan.omitted) > 0) {
+        printf("... and %lld more.\n", (long long)GET_INT(answer, Plan.omitted));
     }
-    FOR_EACH (text, tree_at(answer, "notPredicted")) {
+    FOR_EACH (text, GET_LIST(answer, RollbackResult.notPredicted)) {
         if (text->type == DOC_STRING) {
             word_wrap_format(stdout, "Not predicted: %.*s.", TEXT_OF(doc_bytes(text)));
         }
     }
-    if (tree_is_true(answer, "incomplete")) {
+    if (GET_BOOL(answer, Plan.incomplete)) {
         printf("Warning: the plan is too large to predict all of its consequences.\n");
     }
 }
 
 static void print_id(const struct doc *finding, FILE *file)
 {
-    if (tree_text(finding, "id").size > 0) {
+    if (GET_TEXT(finding, BreakageFinding.id).size > 0) {
         (void)fputs("  id: ", file);
-        shown_text_print(file, tree_text(finding, "id"), false);
+        shown_text_print(file, GET_TEXT(finding, BreakageFinding.id), false);
         (void)fputs("\n", file);
     }
 }
@@ -285,47 +287,47 @@ static void print_breakage(const struct plan_print *print, const struct doc *ans
 {
     const struct plan_print qualified = {.arena = print->arena, .has_namespaces = true};
 
-    FOR_EACH (finding, tree_at(answer, "breakage")) {
+    FOR_EACH (finding, GET_LIST(answer, Plan.breakage)) {
         struct bytes name = name_of(&qualified, finding);
 
         word_wrap_format(file, "%.*s would break %s: %.*s", TEXT_OF(name),
-            text_is(tree_text(finding, "when"), "now") ? "now" : "at its next restart",
-            TEXT_OF(tree_text(finding, "why")));
+            TEXT_IS(finding, BreakageFinding.when, "now") ? "now" : "at its next restart",
+            TEXT_OF(GET_TEXT(finding, BreakageFinding.why)));
         print_id(finding, file);
     }
-    FOR_EACH (finding, tree_at(answer, "uncertain")) {
+    FOR_EACH (finding, GET_LIST(answer, Plan.uncertain)) {
         word_wrap_format(file, "Could not tell whether %.*s breaks: %.*s",
-            TEXT_OF(name_of(&qualified, finding)), TEXT_OF(tree_text(finding, "why")));
+            TEXT_OF(name_of(&qualified, finding)), TEXT_OF(GET_TEXT(finding, BreakageFinding.why)));
         print_id(finding, file);
     }
-    FOR_EACH (finding, tree_at(answer, "accepted")) {
+    FOR_EACH (finding, GET_LIST(answer, Plan.accepted)) {
         word_wrap_format(file, "Accepted for %.*s: %.*s (reason: %.*s)",
-            TEXT_OF(name_of(&qualified, finding)), TEXT_OF(tree_text(finding, "why")),
-            TEXT_OF(tree_text(finding, "reason")));
+            TEXT_OF(name_of(&qualified, finding)), TEXT_OF(GET_TEXT(finding, BreakageFinding.why)),
+            TEXT_OF(GET_TEXT(finding, BreakageFinding.reason)));
     }
     (void)fflush(file);
-    FOR_EACH (omission, tree_at(answer, "notChecked")) {
-        word_wrap_format(stderr, "Warning: %.*s.", TEXT_OF(tree_text(omission, "message")));
+    FOR_EACH (omission, GET_LIST(answer, Plan.notChecked)) {
+        word_wrap_format(stderr, "Warning: %.*s.", TEXT_OF(GET_TEXT(omission, Omission.message)));
     }
 }
 
 void plan_print(const struct plan_print *print, const struct doc *answer)
 {
-    print_changes(print, tree_at(answer, "changes"));
+    print_changes(print, GET(answer, Plan.changes));
     print_details(print, answer);
     print_consequences(print, answer);
     print_breakage(print, answer, stdout);
-    if (tree_int(answer, "revision") == 0) {
+    if (GET_INT(answer, Plan.revision) == 0) {
         note_new_objects(answer);
     }
 }
 
 void plan_print_warnings(const struct doc *answer, struct arena *arena)
 {
-    FOR_EACH (one, tree_at(answer, "consequences")) {
+    FOR_EACH (one, GET_LIST(answer, Plan.consequences)) {
         word_wrap_format(stderr, "Consequence: %.*s %.*s/%.*s %.*s",
-            TEXT_OF(tree_text(one, "effect")), TEXT_OF(plan_print_type(one, arena)),
-            TEXT_OF(tree_text(one, "name")), TEXT_OF(tree_text(one, "why")));
+            TEXT_OF(GET_TEXT(one, Consequence.effect)), TEXT_OF(plan_print_type(one, arena)),
+            TEXT_OF(GET_TEXT(one, Consequence.name)), TEXT_OF(GET_TEXT(one, Consequence.why)));
     }
     print_breakage(&(struct plan_print){.arena = arena}, answer, stderr);
 }
@@ -333,8 +335,8 @@ void plan_print_warnings(const struct doc *answer, struct arena *arena)
 enum err plan_print_check_breakage(const struct doc *answer, bool is_strict, struct error *error)
 {
     const char *flag = is_strict ? "--fail-on-uncertain" : "--fail-on-breakage";
-    const uint32_t count = tree_count(tree_at(answer, "breakage")) +
-                           (is_strict ? tree_count(tree_at(answer, "uncertain")) : 0);
+    const uint32_t count =
+        GET_COUNT(answer, Plan.breakage) + (is_strict ? GET_COUNT(answer, Plan.uncertain) : 0);
     const char *problem = NULL;
 
     (void)fflush(stdout);
@@ -343,17 +345,17 @@ enum err plan_print_check_breakage(const struct doc *answer, bool is_strict, str
             "%s: %u finding%s. To accept one, annotate its object with %s: \"ID: REASON\"", flag,
             count, count == 1 ? "" : "s", BREAKAGE_ACCEPT_ANNOTATION);
     }
-    if (tree_int(answer, "refused") > 0) {
+    if (GET_INT(answer, Plan.refused) > 0) {
         problem = "a plan with refused changes cannot be checked";
-    } else if (tree_at(answer, is_strict ? "verdict" : "breakage") == NULL) {
+    } else if (field_get(answer, is_strict ? FIELD(Plan.verdict) : FIELD(Plan.breakage)) == NULL) {
         problem = "the server is too old for this check";
-    } else if (tree_at(answer, "staleSince") != NULL) {
+    } else if (HAS(answer, Plan.staleSince)) {
         problem = "could not tell, because the mirror is out of sync";
-    } else if (tree_is_true(answer, "incomplete")) {
+    } else if (GET_BOOL(answer, Plan.incomplete)) {
         problem = "the change is too large to check completely";
-    } else if (text_is(tree_text(answer, "verdict"), "breaks")) {
+    } else if (TEXT_IS(answer, Plan.verdict, "breaks")) {
         problem = "the change would destroy data; --delete-data accepts that";
-    } else if (is_strict && !text_is(tree_text(answer, "verdict"), "fine")) {
+    } else if (is_strict && !TEXT_IS(answer, Plan.verdict, "fine")) {
         problem = "not everything could be checked";
     }
     return problem == NULL ? ERR_OK : error_set(error, ERR_CONFLICT, "%s: %s", flag, problem);
@@ -385,10 +387,10 @@ void plan_print_json(const struct doc *answer)
 
 struct bytes plan_print_type(const struct doc *item, struct arena *arena)
 {
-    const struct object_key key = {.group = tree_text(item, "group"),
-        .resource = tree_text(item, "resource"),
-        .name = tree_text(item, "name")};
-    struct bytes type = tree_text(item, "kind");
+    const struct object_key key = {.group = GET_TEXT(item, PlanObject.group),
+        .resource = GET_TEXT(item, PlanObject.resource),
+        .name = GET_TEXT(item, PlanObject.name)};
+    struct bytes type = GET_TEXT(item, PlanObject.kind);
 
     return key.group.size > 0 && object_doc_kind(&key) == NULL && schema_kind_named(type) != NULL
                ? text_format(arena, "%.*s.%.*s", TEXT_OF(type), TEXT_OF(key.group))

@@ -21,7 +21,7 @@
 #include "cli/output/word_wrap.h"
 #include "cli/remote/source_rollback.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "server/data_dir.h"
 
 enum {
@@ -58,14 +58,14 @@ static enum err read_object(struct rollback *rollback, const char *typed, struct
     }
     *out_object = doc_object();
     if (kind != NULL) {
-        tree_set_some(tree, out_object, "group", bytes_of_string(kind->stored_group));
-        tree_set(tree, out_object, "resource", doc_text(kind->plural));
+        SET_TEXT(tree, out_object, RollbackScope.group, bytes_of_string(kind->stored_group));
+        SET_FIELD(tree, out_object, RollbackScope.resource, doc_text(kind->plural));
     } else {
         /* The server resolves custom kinds. */
-        tree_set(tree, out_object, "type", doc_string(type));
+        SET_FIELD(tree, out_object, RollbackScope.type, doc_string(type));
     }
-    tree_set_some(tree, out_object, "namespace", namespace);
-    tree_set(tree, out_object, "name", doc_string(name));
+    SET_TEXT(tree, out_object, RollbackScope.namespace, namespace);
+    SET_FIELD(tree, out_object, RollbackScope.name, doc_string(name));
     return err;
 }
 
@@ -116,40 +116,40 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
 {
     const struct arguments *arguments = rollback->arguments;
     const struct {
-        const char *name;
+        field_id field;
         bool value;
     } switches[] = {
-        {"dryRun", arguments->dry_run || arguments->apply_to != NULL},
-        {"keepNew", arguments->keep_new},
-        {"replace", arguments->replace},
-        {"restart", arguments->restart},
-        {"deleteData", arguments->delete_data},
-        {"onlyGone", only_gone},
+        {FIELD(RollbackRequest.dryRun), arguments->dry_run || arguments->apply_to != NULL},
+        {FIELD(RollbackRequest.keepNew), arguments->keep_new},
+        {FIELD(RollbackRequest.replace), arguments->replace},
+        {FIELD(RollbackRequest.restart), arguments->restart},
+        {FIELD(RollbackRequest.deleteData), arguments->delete_data},
+        {FIELD(RollbackRequest.onlyGone), only_gone},
     };
     struct tree *tree = &rollback->tree;
     const char *plan_id = has_changes(rollback) ? arguments->plan_id : arguments->plan;
     struct doc request = doc_object(), objects = doc_array(), object;
     enum err err = ERR_OK;
 
-    tree_set(tree, &request, "command", typed_command(rollback));
+    SET_FIELD(tree, &request, RollbackRequest.command, typed_command(rollback));
     if (arguments->moment != NULL) {
-        tree_set(tree, &request, "to", doc_text(arguments->moment));
+        SET_FIELD(tree, &request, RollbackRequest.to, doc_text(arguments->moment));
     }
     if (arguments->until != NULL) {
-        tree_set(tree, &request, "until", doc_text(arguments->until));
+        SET_FIELD(tree, &request, RollbackRequest.until, doc_text(arguments->until));
     }
     if (has_changes(rollback)) {
-        tree_set(tree, &request, "changes", rollback->changes);
+        SET_FIELD(tree, &request, RollbackRequest.changes, rollback->changes);
     }
     if (arguments->reason != NULL) {
-        tree_set(tree, &request, "reason", doc_text(arguments->reason));
+        SET_FIELD(tree, &request, RollbackRequest.reason, doc_text(arguments->reason));
     }
     if (plan_id != NULL) {
-        tree_set(tree, &request, "plan", doc_text(plan_id));
+        SET_FIELD(tree, &request, RollbackRequest.plan, doc_text(plan_id));
     }
     for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
         if (switches[i].value) {
-            tree_set(tree, &request, switches[i].name, doc_bool(true));
+            field_put(tree, &request, switches[i].field, doc_bool(true));
         }
     }
     if (arguments->session != NULL) {
@@ -165,11 +165,11 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
         return err;
     }
     if (objects.count > 0) {
-        tree_set(tree, &request, "objects", objects);
+        SET_FIELD(tree, &request, RollbackRequest.objects, objects);
     }
     if (!has_changes(rollback)) {
-        tree_set(tree, &request, "ifTooLarge", doc_text("preview"));
-        tree_set(tree, &request, "sequence", doc_bool(true));
+        SET_FIELD(tree, &request, RollbackRequest.ifTooLarge, doc_text("preview"));
+        SET_FIELD(tree, &request, RollbackRequest.sequence, doc_bool(true));
     }
     *out_request = request;
     return ERR_OK;
@@ -178,12 +178,13 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
 /* Servers before 0.8.0 ignore "sequence", and leave the later entries to the client. */
 static bool needs_newer_server(const struct doc *answer)
 {
-    if (tree_is_true(answer, "mirror") || tree_int(answer, "refused") > 0) {
+    if (GET_BOOL(answer, RollbackResult.mirror) || GET_INT(answer, RollbackResult.refused) > 0) {
         return false;
     }
-    FOR_EACH (change, tree_at(answer, "changes")) {
-        if (tree_int(change, "entry") == 0 &&
-            (tree_int(answer, "entries") > 0 || text_is(tree_text(change, "action"), "replace"))) {
+    FOR_EACH (change, GET_LIST(answer, RollbackResult.changes)) {
+        if (GET_INT(change, PlanChange.entry) == 0 &&
+            (GET_INT(answer, RollbackResult.entries) > 0 ||
+                TEXT_IS(change, PlanChange.action, "replace"))) {
             return true;
         }
     }
@@ -211,15 +212,16 @@ static void print_command(struct rollback *rollback, const char *label, const st
 
     word_wrap_print(stdout, label,
         text_format(&rollback->arena, "%.*s %s %.*s", TEXT_OF(command),
-            has_changes(rollback) ? "--plan-id" : "--plan", TEXT_OF(tree_text(answer, "plan"))),
+            has_changes(rollback) ? "--plan-id" : "--plan",
+            TEXT_OF(GET_TEXT(answer, RollbackResult.plan))),
         WORD_WRAP_COMMAND);
 }
 
 static void print_outcome(struct rollback *rollback, const struct doc *answer)
 {
-    long long refused = (long long)tree_int(answer, "refused");
-    long long losses = (long long)tree_int(answer, "dataLoss");
-    long long entries = (long long)tree_int(answer, "entries");
+    long long refused = (long long)GET_INT(answer, RollbackResult.refused);
+    long long losses = (long long)GET_INT(answer, RollbackResult.dataLoss);
+    long long entries = (long long)GET_INT(answer, RollbackResult.entries);
     char label[96];
 
     if (refused > 0) {
@@ -227,12 +229,14 @@ static void print_outcome(struct rollback *rollback, const struct doc *answer)
     } else if (!rollback->arguments->dry_run && rollback->arguments->apply_to != NULL) {
         printf("%s.\n", rollback->is_partial ? "Partly reverted" : "Done");
     } else if (!rollback->arguments->dry_run && rollback->is_partial) {
-        printf("Partly reverted: revision %lld.\n", (long long)tree_int(answer, "revision"));
+        printf("Partly reverted: revision %lld.\n",
+            (long long)GET_INT(answer, RollbackResult.revision));
     } else if (!rollback->arguments->dry_run && entries > 1) {
         printf("Done, in %lld entries: revision %lld.\n", entries,
-            (long long)tree_int(answer, "revision"));
+            (long long)GET_INT(answer, RollbackResult.revision));
     } else if (!rollback->arguments->dry_run) {
-        printf("Done, in one entry: revision %lld.\n", (long long)tree_int(answer, "revision"));
+        printf("Done, in one entry: revision %lld.\n",
+            (long long)GET_INT(answer, RollbackResult.revision));
     } else if (losses > 0) {
         (void)snprintf(label, sizeof label,
             "Dry run: this plan DESTROYS DATA (%lld claim%s). To apply it anyway: ", losses,
@@ -245,8 +249,8 @@ static void print_outcome(struct rollback *rollback, const struct doc *answer)
 
 static void print_summary(struct rollback *rollback, const struct doc *answer)
 {
-    uint32_t count = tree_count(tree_at(answer, "changes"));
-    bool differs = tree_count(tree_at(answer, "consequences")) > 0;
+    uint32_t count = GET_COUNT(answer, RollbackResult.changes);
+    bool differs = GET_COUNT(answer, RollbackResult.consequences) > 0;
     struct bytes target = bytes_of_string("from the plan");
 
     if (rollback->arguments->tool_release != NULL) {
@@ -256,7 +260,8 @@ static void print_summary(struct rollback *rollback, const struct doc *answer)
             (unsigned long long)rollback->arguments->revision);
     } else if (!has_changes(rollback)) {
         target = text_format(&rollback->arena, "to restore revision %lld (%.*s)",
-            (long long)tree_int(answer, "to"), TEXT_OF(tree_text(answer, "time")));
+            (long long)GET_INT(answer, RollbackResult.to),
+            TEXT_OF(GET_TEXT(answer, RollbackResult.time)));
     }
     if (count == 0) {
         word_wrap_format(stdout, "%s %.*s%s.",
@@ -282,7 +287,7 @@ static void print_plan(struct rollback *rollback, const struct doc *answer)
 /* Only the manifests go to standard output, so that it can be piped to kubectl. */
 static void print_manifests(struct rollback *rollback, const struct doc *answer)
 {
-    struct bytes manifests = tree_text(answer, "manifests");
+    struct bytes manifests = GET_TEXT(answer, RollbackResult.manifests);
 
     shown_text_print(stdout, manifests, true);
     plan_print_warnings(answer, &rollback->arena);
@@ -299,14 +304,14 @@ static void print_manifests(struct rollback *rollback, const struct doc *answer)
 
 static void print_response(struct rollback *rollback, const struct doc *answer)
 {
-    if (!rollback->arguments->json && tree_is_true(answer, "mirror")) {
+    if (!rollback->arguments->json && GET_BOOL(answer, RollbackResult.mirror)) {
         print_manifests(rollback, answer);
     } else if (!rollback->arguments->json) {
         if (!rollback->is_plan_shown) {
             print_plan(rollback, answer);
         }
         rollback->is_plan_shown = false;
-        if (tree_count(tree_at(answer, "changes")) > 0) {
+        if (GET_COUNT(answer, RollbackResult.changes) > 0) {
             print_outcome(rollback, answer);
         }
     } else {
@@ -337,8 +342,8 @@ static bool is_guarded(const struct rollback *rollback)
 /* The deletions to confirm; empty also if the plan will be refused anyway. */
 static struct bytes find_critical(struct rollback *rollback, const struct doc *plan)
 {
-    return tree_int(plan, "refused") > 0 ||
-                   (tree_int(plan, "dataLoss") > 0 && !rollback->arguments->delete_data)
+    return GET_INT(plan, RollbackResult.refused) > 0 ||
+                   (GET_INT(plan, RollbackResult.dataLoss) > 0 && !rollback->arguments->delete_data)
                ? bytes_of(NULL, 0)
                : plan_deletions_critical(plan, rollback->arguments, &rollback->arena);
 }
@@ -366,15 +371,15 @@ static enum err confirm(struct rollback *rollback, struct bytes deletions)
 static void warn_of_parts(const struct rollback *rollback, const struct doc *plan)
 {
     (void)fflush(stdout);
-    if (tree_text(plan, "waitsFor").size > 0) {
+    if (GET_TEXT(plan, RollbackResult.waitsFor).size > 0) {
         word_wrap_format(stderr,
             "Warning: the %s will not be atomic. Between its entries, it waits for %.*s.",
-            rollback->name, TEXT_OF(tree_text(plan, "waitsFor")));
+            rollback->name, TEXT_OF(GET_TEXT(plan, RollbackResult.waitsFor)));
         return;
     }
     word_wrap_format(stderr,
         "Warning: the %s will not be atomic. It is too large for one log entry, and takes %lld.",
-        rollback->name, (long long)tree_int(plan, "entries"));
+        rollback->name, (long long)GET_INT(plan, RollbackResult.entries));
 }
 
 static enum err post_dry_run(
@@ -382,7 +387,7 @@ static enum err post_dry_run(
 {
     struct doc trial = tree_shallow(&rollback->tree, request);
 
-    tree_set(&rollback->tree, &trial, "dryRun", doc_bool(true));
+    SET_FIELD(&rollback->tree, &trial, RollbackRequest.dryRun, doc_bool(true));
     return post(rollback, &trial, out_plan);
 }
 
@@ -395,13 +400,14 @@ static enum err preview(struct rollback *rollback, struct doc *request)
     struct bytes deletions;
     enum err err = post_dry_run(rollback, request, &plan);
 
-    if (err != ERR_OK || tree_is_true(&plan, "mirror")) {
+    if (err != ERR_OK || GET_BOOL(&plan, RollbackResult.mirror)) {
         return err;
     }
     if (rollback->arguments->moment != NULL) { /* A relative time moves on. */
-        tree_set(tree, request, "to", doc_int(tree_int(&plan, "to")));
+        SET_FIELD(tree, request, RollbackRequest.to, doc_int(GET_INT(&plan, RollbackResult.to)));
     }
-    tree_set(tree, request, "plan", doc_string(tree_text(&plan, "plan")));
+    SET_FIELD(
+        tree, request, RollbackRequest.plan, doc_string(GET_TEXT(&plan, RollbackResult.plan)));
     deletions = is_guarded(rollback) ? find_critical(rollback, &plan) : bytes_of(NULL, 0);
     if (deletions.size == 0) {
         return ERR_OK;
@@ -410,7 +416,7 @@ static enum err preview(struct rollback *rollback, struct doc *request)
         print_plan(rollback, &plan);
         rollback->is_plan_shown = true;
     }
-    if (tree_int(&plan, "entries") > 0) {
+    if (GET_INT(&plan, RollbackResult.entries) > 0) {
         warn_of_parts(rollback, &plan);
     }
     rollback->is_confirmed = true;
@@ -426,11 +432,12 @@ static enum err preview_revert(struct rollback *rollback, struct doc *request)
     if (err != ERR_OK) {
         return err;
     }
-    tree_set(&rollback->tree, request, "plan", doc_string(tree_text(&plan, "plan")));
+    SET_FIELD(&rollback->tree, request, RollbackRequest.plan,
+        doc_string(GET_TEXT(&plan, RollbackResult.plan)));
     err = rollback_command_check_revert(rollback, &plan);
     if (err == ERR_CONFLICT && rollback->arguments->json) {
         plan_print_json(&plan);
-    } else if (err == ERR_CONFLICT && tree_is_true(&plan, "mirror")) {
+    } else if (err == ERR_CONFLICT && GET_BOOL(&plan, RollbackResult.mirror)) {
         plan_print_warnings(&plan, &rollback->arena); /* Standard output may go to kubectl. */
     } else if (err == ERR_CONFLICT) {
         plan_print(&(struct plan_print){.arena = &rollback->arena, .has_namespaces = true}, &plan);
@@ -470,11 +477,11 @@ static enum err apply_to_source(struct rollback *rollback, const struct doc *ans
         is_guarded(rollback) ? find_critical(rollback, answer) : bytes_of(NULL, 0);
     enum err err;
 
-    if (!tree_is_true(answer, "mirror")) {
+    if (!GET_BOOL(answer, RollbackResult.mirror)) {
         return error_set(&rollback->error, ERR_INVALID,
             "nothing was changed: --apply-to needs a mirror, and this is a cluster");
     }
-    if (tree_count(tree_at(answer, "changes")) > 0) {
+    if (GET_COUNT(answer, RollbackResult.changes) > 0) {
         print_plan(rollback, answer);
     } else {
         plan_print(&(struct plan_print){.arena = &rollback->arena, .has_namespaces = true}, answer);
@@ -484,7 +491,7 @@ static enum err apply_to_source(struct rollback *rollback, const struct doc *ans
         return ERR_CANCELED;
     }
     err = source_rollback_apply(rollback->arguments, answer, &rollback->error);
-    if (err == ERR_OK && tree_count(tree_at(answer, "changes")) > 0) {
+    if (err == ERR_OK && GET_COUNT(answer, RollbackResult.changes) > 0) {
         print_outcome(rollback, answer);
     }
     return err;
@@ -501,8 +508,8 @@ static enum err check_plan_file(struct rollback *rollback, bool only_gone)
         return error_set(&rollback->error, ERR_INVALID,
             "a plan file cannot be combined with TYPE/NAME, --all, --session or --to");
     }
-    FOR_EACH (item, tree_at(&rollback->changes, "items")) {
-        if (rollback_command_check_namespace(rollback, tree_at(item, "object")) != ERR_OK) {
+    FOR_EACH (item, GET_LIST(&rollback->changes, DiffResult.items)) {
+        if (rollback_command_check_namespace(rollback, GET(item, DiffItem.object)) != ERR_OK) {
             return ERR_INVALID;
         }
     }
@@ -587,21 +594,22 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     if (err == ERR_OK) {
         err = post(rollback, &request, &answer);
     }
-    if (err == ERR_OK && tree_int(&answer, "entries") > 0 && arguments->dry_run) {
+    if (err == ERR_OK && GET_INT(&answer, RollbackResult.entries) > 0 && arguments->dry_run) {
         warn_of_parts(rollback, &answer);
-    } else if (err == ERR_OK && tree_int(&answer, "entries") > 0 && arguments->apply_to == NULL) {
+    } else if (err == ERR_OK && GET_INT(&answer, RollbackResult.entries) > 0 &&
+               arguments->apply_to == NULL) {
         err = commit_parts(rollback, &answer);
     }
     if (err != ERR_OK) {
         return err;
     }
-    if (arguments->reason != NULL && tree_text(&answer, "reason").size == 0) {
+    if (arguments->reason != NULL && GET_TEXT(&answer, RollbackResult.reason).size == 0) {
         word_wrap_format(stderr, "Warning: the server is too old to record the reason.");
     }
-    if (tree_at(&request, "until") != NULL || arguments->tool_release != NULL) {
+    if (HAS(&request, RollbackRequest.until) || arguments->tool_release != NULL) {
         rollback_command_note_keeps(rollback, &answer);
     }
-    is_mirror = tree_is_true(&answer, "mirror");
+    is_mirror = GET_BOOL(&answer, RollbackResult.mirror);
     if (arguments->apply_to != NULL) {
         err = apply_to_source(rollback, &answer);
     } else {
@@ -610,7 +618,8 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     if (err == ERR_OK && (arguments->fail_on_breakage || arguments->fail_on_uncertain)) {
         err = plan_print_check_breakage(&answer, arguments->fail_on_uncertain, &rollback->error);
     }
-    return err == ERR_OK && !is_mirror && tree_int(&answer, "refused") > 0 ? ERR_REFUSED : err;
+    return err == ERR_OK && !is_mirror && GET_INT(&answer, RollbackResult.refused) > 0 ? ERR_REFUSED
+                                                                                       : err;
 }
 
 enum exit_code rollback_command_run(const struct arguments *arguments, bool only_gone)

@@ -13,7 +13,7 @@
 #include "cli/access/admin_api.h"
 #include "cli/history/rollback/plan_print.h"
 #include "cli/output/word_wrap.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum {
     REQUEST_MAX = 8 << 20,
@@ -53,10 +53,10 @@ static enum err commit_entry(struct rollback *rollback, const struct doc *reques
         const enum err err = rollback_command_post(rollback, request, arena, out_response);
         struct bytes reason;
 
-        if (err != ERR_OK || tree_at(out_response, "waiting") == NULL) {
+        if (err != ERR_OK || !HAS(out_response, RollbackResult.waiting)) {
             return err;
         }
-        reason = tree_text(out_response, "waiting");
+        reason = GET_TEXT(out_response, RollbackResult.waiting);
         if (pause_ms == POLL_MS_MIN) {
             word_wrap_format(stderr, "Waiting up to %d s for %.*s", WAIT_S, TEXT_OF(reason));
         }
@@ -74,16 +74,17 @@ static unsigned print_surprises(struct rollback *rollback, const struct doc *res
 {
     unsigned differences = 0;
 
-    FOR_EACH (line, tree_at(response, "consequences")) {
-        const bool differs = text_is(tree_text(line, "effect"), "differs");
-        const struct bytes namespace = tree_text(line, "namespace");
+    FOR_EACH (line, GET_LIST(response, RollbackResult.consequences)) {
+        const bool differs = TEXT_IS(line, Consequence.effect, "differs");
+        const struct bytes namespace = GET_TEXT(line, Consequence.namespace);
 
-        if (differs || text_is(tree_text(line, "effect"), "keep")) {
+        if (differs || TEXT_IS(line, Consequence.effect, "keep")) {
             word_wrap_format(stderr, "%s: %.*s/%.*s%s%.*s%s: %.*s",
                 differs ? "Not as planned" : "Warning",
-                TEXT_OF(plan_print_type(line, &rollback->arena)), TEXT_OF(tree_text(line, "name")),
-                namespace.size > 0 ? " -n " : "", TEXT_OF(namespace),
-                differs ? "" : " is also kept", TEXT_OF(tree_text(line, "why")));
+                TEXT_OF(plan_print_type(line, &rollback->arena)),
+                TEXT_OF(GET_TEXT(line, Consequence.name)), namespace.size > 0 ? " -n " : "",
+                TEXT_OF(namespace), differs ? "" : " is also kept",
+                TEXT_OF(GET_TEXT(line, Consequence.why)));
         }
         differences += differs;
     }
@@ -95,14 +96,14 @@ enum err rollback_command_commit_entries(struct rollback *rollback, struct doc *
     /* A request is part of the response before it, so two arenas take turns. */
     AUTO(arena_deinit) struct arena even = {.size_max = ARENA_MAX};
     AUTO(arena_deinit) struct arena odd = {.size_max = ARENA_MAX};
-    const bool is_revert = tree_int(plan, "until") != 0;
+    const bool is_revert = GET_INT(plan, RollbackResult.until) != 0;
     struct doc response = *plan;
     long long count = 0, revision = 0;
     unsigned differences = 0;
 
-    for (struct arena *arena = &even; tree_at(&response, "next") != NULL;
+    for (struct arena *arena = &even; HAS(&response, RollbackResult.next);
          arena = arena == &even ? &odd : &even) {
-        const struct doc request = *tree_at(&response, "next");
+        const struct doc request = *GET(&response, RollbackResult.next);
         enum err err;
 
         arena_reset(arena);
@@ -112,19 +113,19 @@ enum err rollback_command_commit_entries(struct rollback *rollback, struct doc *
                 stderr, "The %s is incomplete; any entries listed above stay.\n", rollback->name);
             return err;
         }
-        if (tree_int(&response, "revision") != 0) {
-            revision = tree_int(&response, "revision");
+        if (GET_INT(&response, RollbackResult.revision) != 0) {
+            revision = GET_INT(&response, RollbackResult.revision);
             fprintf(stderr, "Entry %lld is committed as revision %lld; changes left: %lld.\n",
-                ++count, revision, (long long)tree_int(&response, "remaining"));
+                ++count, revision, (long long)GET_INT(&response, RollbackResult.remaining));
         }
         differences += print_surprises(rollback, &response);
         if (is_revert) {
             rollback_command_note_keeps(rollback, &response);
         }
     }
-    (void)doc_object_remove(plan, bytes_of_string("next"));
-    tree_set(&rollback->tree, plan, "revision", doc_int(revision));
-    tree_set(&rollback->tree, plan, "entries", doc_int(count));
+    (void)doc_object_remove(plan, KEY_BYTES(RollbackResult.next));
+    SET_FIELD(&rollback->tree, plan, RollbackResult.revision, doc_int(revision));
+    SET_FIELD(&rollback->tree, plan, RollbackResult.entries, doc_int(count));
     return differences == 0
                ? ERR_OK
                : error_set(&rollback->error, ERR_CONFLICT,

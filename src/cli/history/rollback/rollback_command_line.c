@@ -3,6 +3,7 @@
 #include "base/shell_quote.h"
 #include "base/text.h"
 #include "cli/history/rollback/rollback_command.h"
+#include "schema/history/history_field.h"
 #include "schema/tree.h"
 
 static struct bytes with_word(
@@ -16,7 +17,7 @@ static struct bytes with_word(
 struct bytes rollback_command_line(const char *name, const struct arguments *arguments,
     bool has_plan_file, const struct doc *answer, struct arena *arena)
 {
-    const long long until = (long long)tree_int(answer, "until");
+    const long long until = (long long)GET_INT(answer, RollbackResult.until);
     const struct {
         const char *name, *value;
     } texts[] = {
@@ -37,7 +38,7 @@ struct bytes rollback_command_line(const char *name, const struct arguments *arg
         {" --partial", arguments->partial},
         {" --replace", arguments->replace},
         {" --restart", arguments->restart},
-        {" --delete-data", tree_int(answer, "dataLoss") > 0},
+        {" --delete-data", GET_INT(answer, RollbackResult.dataLoss) > 0},
     };
     struct bytes text = text_format(arena, "reckon %s", name);
 
@@ -56,7 +57,8 @@ struct bytes rollback_command_line(const char *name, const struct arguments *arg
         text = with_word(text, " --session ", arguments->session, arena);
     } else if (!rollback_command_is_revert(arguments)) {
         text = text_format(arena, "%.*s %s--to %lld", TEXT_OF(text),
-            arguments->operands_count > 0 ? "" : "--all ", (long long)tree_int(answer, "to"));
+            arguments->operands_count > 0 ? "" : "--all ",
+            (long long)GET_INT(answer, RollbackResult.to));
     }
     if (until != 0 && arguments->until != NULL) {
         text = text_format(arena, "%.*s --until %lld", TEXT_OF(text), until);

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "history/releases/release.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 #define ERASED "the data that is needed to revert this revision was erased"
 
@@ -16,11 +16,12 @@ enum { OBJECTS_MAX = 1024 }; /* The most that a request can name. */
 /* Convert an item of a response into an object reference for a rollback request. */
 static struct doc reference_of(struct tree *tree, const struct doc *named)
 {
-    static const char *const parts[] = {"group", "resource", "namespace", "name"};
+    static const field_id parts[] = {FIELD(HistoryObject.group), FIELD(HistoryObject.resource),
+        FIELD(HistoryObject.namespace), FIELD(HistoryObject.name)};
     struct doc object = doc_object();
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        tree_set_some(tree, &object, parts[i], tree_text(named, parts[i]));
+        tree_set_some(tree, &object, field_key(parts[i]), field_get_text(named, parts[i]));
     }
     return object;
 }
@@ -28,10 +29,13 @@ static struct doc reference_of(struct tree *tree, const struct doc *named)
 enum err rollback_command_check_namespace(struct rollback *rollback, const struct doc *object)
 {
     const char *wanted = rollback->arguments->namespace;
-    bool is_namespace = tree_text(object, "group").size == 0 &&
-                        text_is(tree_text(object, "resource"), "namespaces");
+    bool is_namespace = GET_TEXT(object, RollbackScope.group).size == 0 &&
+                        TEXT_IS(object, RollbackScope.resource, "namespaces");
 
-    if (wanted == NULL || text_is(tree_text(object, is_namespace ? "name" : "namespace"), wanted)) {
+    if (wanted == NULL ||
+        text_is(field_get_text(object,
+                    is_namespace ? FIELD(RollbackScope.name) : FIELD(RollbackScope.namespace)),
+            wanted)) {
         return ERR_OK;
     }
     return error_set(&rollback->error, ERR_INVALID,
@@ -44,10 +48,10 @@ enum err rollback_command_check_namespace(struct rollback *rollback, const struc
 static enum err add_object(struct rollback *rollback, const struct doc *item, struct doc *objects)
 {
     struct tree *tree = &rollback->tree;
-    struct doc object = reference_of(tree, tree_at(item, "object"));
+    struct doc object = reference_of(tree, GET(item, Change.object));
 
-    if (text_is(tree_text(&object, "resource"), "namespaces")) {
-        tree_set(tree, &object, "withoutContents", doc_bool(true));
+    if (TEXT_IS(&object, RollbackScope.resource, "namespaces")) {
+        SET_FIELD(tree, &object, RollbackScope.withoutContents, doc_bool(true));
     }
     if (objects->count <= OBJECTS_MAX && !tree_has(objects, &object)) {
         tree_append(tree, objects, object);
@@ -81,9 +85,9 @@ enum err rollback_command_read_session(
     if (err != ERR_OK) {
         return err;
     }
-    items = tree_at(&history, "items");
+    items = GET(&history, HistoryResult.items);
     FOR_EACH (item, items) {
-        int64_t revision = tree_int(tree_at(item, "who"), "revision");
+        int64_t revision = GET_INT(item, Change.who.revision);
 
         if (add_object(rollback, item, objects) != ERR_OK) {
             return ERR_INVALID;
@@ -95,17 +99,18 @@ enum err rollback_command_read_session(
         return error_set(&rollback->error, ERR_NOT_FOUND,
             "--session: \"%s\" is not in the retained log", session);
     }
-    tree_set(tree, request, "to", doc_int(first - 1));
-    tree_set(tree, request, "until", doc_int(last));
-    tree_set(tree, request, "session", doc_text(session));
+    SET_FIELD(tree, request, RollbackRequest.to, doc_int(first - 1));
+    SET_FIELD(tree, request, RollbackRequest.until, doc_int(last));
+    SET_FIELD(tree, request, RollbackRequest.session, doc_text(session));
     return ERR_OK;
 }
 
 /* Whether the cluster wrote the object as a side effect of the request. */
 static bool is_side_effect(const struct doc *item)
 {
-    const struct doc *object = tree_at(item, "object");
-    const struct bytes group = tree_text(object, "group"), resource = tree_text(object, "resource");
+    const struct doc *object = GET(item, Change.object);
+    const struct bytes group = GET_TEXT(object, RollbackScope.group),
+                       resource = GET_TEXT(object, RollbackScope.resource);
 
     return (text_is(group, "reckon.dev") && text_is(resource, "rollbackdeadlines")) ||
            (text_is(group, "networking.k8s.io") && text_is(resource, "ipaddresses"));
@@ -114,8 +119,8 @@ static bool is_side_effect(const struct doc *item)
 static enum err add_entry_objects(
     struct rollback *rollback, const struct doc *history, struct doc *objects)
 {
-    FOR_EACH (item, tree_at(history, "items")) {
-        if (tree_is_true(item, "erased")) {
+    FOR_EACH (item, GET_LIST(history, HistoryResult.items)) {
+        if (GET_BOOL(item, Change.erased)) {
             return error_set(&rollback->error, ERR_GONE, "nothing was changed: %s", ERASED);
         }
         if (!is_side_effect(item) && add_object(rollback, item, objects) != ERR_OK) {
@@ -124,19 +129,19 @@ static enum err add_entry_objects(
     }
     if (objects->count == 0) {
         return error_set(&rollback->error, ERR_NOT_FOUND, "nothing was changed: %s",
-            tree_is_true(history, "restricted")
+            GET_BOOL(history, HistoryResult.restricted)
                 ? "this revision has no change that you may list; try -n NAMESPACE or TYPE/NAME"
                 : "this revision has only automatic changes, such as a status");
     }
-    rollback->is_partial = tree_is_true(history, "restricted") &&
-                           !tree_is_true(history, "complete") &&
+    rollback->is_partial = GET_BOOL(history, HistoryResult.restricted) &&
+                           !GET_BOOL(history, HistoryResult.complete) &&
                            history_command_count_unlisted(history) > 0;
     if (rollback->is_partial && !rollback->arguments->partial) {
         return error_set(&rollback->error, ERR_CONFLICT,
             "nothing was changed: this revision may have changes that you cannot list; name the "
             "objects, or add --partial");
     }
-    if (objects->count > OBJECTS_MAX || tree_is_true(history, "more")) {
+    if (objects->count > OBJECTS_MAX || GET_BOOL(history, HistoryResult.more)) {
         *objects = doc_array(); /* The two revisions select the same objects, only more slowly. */
     }
     return ERR_OK;
@@ -152,8 +157,8 @@ static enum err read_release(struct rollback *rollback, struct doc *request)
                                             : kubectl_call_namespace(&rollback->call,
                                                   &rollback->arena, &namespace, &rollback->error);
 
-    tree_set(&rollback->tree, request, "release", doc_text(arguments->tool_release));
-    tree_set_some(&rollback->tree, request, "namespace", namespace);
+    SET_FIELD(&rollback->tree, request, RollbackRequest.release, doc_text(arguments->tool_release));
+    SET_TEXT(&rollback->tree, request, RollbackRequest.namespace, namespace);
     return err;
 }
 
@@ -173,37 +178,37 @@ enum err rollback_command_read_revision(
     if (err != ERR_OK) {
         return err;
     }
-    tree_set(
-        &rollback->tree, request, "to", doc_int(tree_int(tree_at(&history, "range"), "after")));
-    tree_set(
-        &rollback->tree, request, "until", doc_int(tree_int(tree_at(&history, "range"), "to")));
+    SET_FIELD(&rollback->tree, request, RollbackRequest.to,
+        doc_int(GET_INT(&history, HistoryResult.range.after)));
+    SET_FIELD(&rollback->tree, request, RollbackRequest.until,
+        doc_int(GET_INT(&history, HistoryResult.range.to)));
     return query.operands_count > 0 ? ERR_OK : add_entry_objects(rollback, &history, objects);
 }
 
 void rollback_command_note_keeps(struct rollback *rollback, const struct doc *plan)
 {
-    rollback->is_partial |= tree_int(plan, "omitted") > 0;
-    FOR_EACH (consequence, tree_at(plan, "consequences")) {
-        rollback->is_partial |= text_is(tree_text(consequence, "effect"), "keep");
+    rollback->is_partial |= GET_INT(plan, Plan.omitted) > 0;
+    FOR_EACH (consequence, GET_LIST(plan, Plan.consequences)) {
+        rollback->is_partial |= TEXT_IS(consequence, Consequence.effect, "keep");
     }
 }
 
 /* Why a plan may ignore a change of `history` without a keep line; NULL if it cannot. */
 static const char *find_ignored(const struct doc *history)
 {
-    FOR_EACH (item, tree_at(history, "items")) {
-        const struct doc *who = tree_at(item, "who");
-        const struct bytes user = tree_text(who, "user");
+    FOR_EACH (item, GET_LIST(history, HistoryResult.items)) {
+        const struct doc *who = GET(item, Change.who);
+        const struct bytes user = GET_TEXT(who, Author.user);
 
-        if (tree_is_true(item, "erased") || tree_is_true(who, "redacted")) {
+        if (GET_BOOL(item, Change.erased) || GET_BOOL(who, Author.redacted)) {
             return ERASED;
         }
-        if (tree_text(who, "reactor").size > 0 ||
+        if (GET_TEXT(who, Author.reactor).size > 0 ||
             (text_begins(user, "system:") && !text_begins(user, "system:serviceaccount:"))) {
             return "the cluster made this change itself, and it cannot be reverted";
         }
     }
-    return tree_count(tree_at(history, "items")) == 0
+    return GET_COUNT(history, HistoryResult.items) == 0
                ? "this revision has no change of a named object, or only an automatic one"
                : NULL;
 }
@@ -234,7 +239,7 @@ static enum err check_undone(struct rollback *rollback)
 
 enum err rollback_command_check_revert(struct rollback *rollback, const struct doc *plan)
 {
-    const bool is_empty = tree_count(tree_at(plan, "changes")) == 0;
+    const bool is_empty = GET_COUNT(plan, Plan.changes) == 0;
 
     rollback_command_note_keeps(rollback, plan);
     if (!rollback->is_partial) {

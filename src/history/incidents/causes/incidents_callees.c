@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "controllers/pod_facts.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum { CALLEES_MAX = 16, NOTICE_MS = 20000, PROBE_MAX = 3600 };
 
@@ -142,10 +142,10 @@ static void follow_call(struct traversal *traversal, struct incident_analysis *a
     load(traversal, analysis->namespace);
     load(traversal, namespace);
     if (call->port != 0 && strcmp(call->via, "secret") != 0) {
-        tree_set(tree, &edge, "port", doc_int(call->port));
+        SET_FIELD(tree, &edge, IncidentCall.port, doc_int(call->port));
     }
     if (incidents_may_list(top->search, KIND_POD, namespace, top->seen.revision)) {
-        tree_set_some(tree, &edge, "problem",
+        SET_TEXT(tree, &edge, IncidentCall.problem,
             bytes_of_string(
                 incidents_examine_path(analysis, call, &traversal->objects, &backends)));
     }

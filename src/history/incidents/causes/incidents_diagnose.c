@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "history/incidents/symptoms/incidents_paths.h"
+#include "schema/history/history_field.h"
 #include "state/object_peek.h"
 
 enum {
@@ -282,7 +283,7 @@ static void diagnose_again(struct incident_search *search, struct incident *inci
         incidents_is_in_effect(search, &analysis.candidates[0], present.onset.revision)) {
         incidents_conclude(&analysis, diagnosis);
     } else if (diagnosis->cause.item.type == DOC_OBJECT) {
-        tree_set(&search->tree, &diagnosis->finding, "confidence", doc_text("possible"));
+        SET_FIELD(&search->tree, &diagnosis->finding, Incident.confidence, doc_text("possible"));
     }
 }
 

@@ -11,6 +11,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/query/query_deletion.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -384,7 +385,7 @@ static struct bytes examine_inputs(struct step *step)
 {
     const bool is_tool =
         step->write->release != NULL || gitops_tracking_is_deploy_tool(step->writer.name) ||
-        gitops_tracking_is_deploy_tool(tree_text(tree_at(&step->write->item, "who"), "with"));
+        gitops_tracking_is_deploy_tool(GET_TEXT(&step->write->item, IncidentChange.who.with));
     struct bytes tracker, namespace;
 
     if (step->write->is_deletion) {
@@ -413,13 +414,13 @@ static struct bytes examine_inputs(struct step *step)
 static bool step_back(
     struct incident_search *search, struct incident_candidate *cause, struct doc *effects)
 {
-    const struct doc *who = tree_at(&cause->item, "who");
+    const struct doc *who = GET(&cause->item, IncidentCause.who);
     AUTO(step_deinit)
     struct step step = {.search = search, .write = cause, .arena.size_max = INCIDENTS_SCRATCH_MAX};
     struct bytes tracker;
     struct doc gitops;
 
-    if (text_begins(tree_text(who, "with"), "kubectl") || tree_at(who, "back") != NULL) {
+    if (text_begins(GET_TEXT(who, Author.with), "kubectl") || HAS(who, Author.back)) {
         return false;
     }
     incidents_walk(search, (struct past_walk){.scope.key = cause->key,
@@ -438,7 +439,7 @@ static bool step_back(
     tracker = examine_inputs(&step);
     gitops = incidents_describe_tracker(search, tracker, cause);
     if (gitops.type != DOC_NULL) {
-        tree_set(&search->tree, &cause->item, "gitops", gitops);
+        SET_FIELD(&search->tree, &cause->item, IncidentCause.gitops, gitops);
     }
     if (step.best.revision != 0) {
         /* The undo of an annotation includes what the controller did to the same object. */
@@ -494,6 +495,6 @@ void incidents_trace(struct incident_search *search, struct incident_candidate *
     }
     if (effects.count > 0) {
         cause->written = written;
-        tree_set(&search->tree, &cause->item, "ledTo", effects);
+        SET_FIELD(&search->tree, &cause->item, IncidentCause.ledTo, effects);
     }
 }

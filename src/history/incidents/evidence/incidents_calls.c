@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "base/text_match.h"
 #include "history/incidents/evidence/host_scan.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "schema/label_selector.h"
 #include "state/object_peek.h"
 
@@ -470,8 +470,8 @@ struct doc incidents_edge(
     struct tree *tree = &search->tree;
     struct doc edge = doc_object();
 
-    tree_set(tree, &edge, "from", query_object(search->query, tree, from));
-    tree_set(tree, &edge, "to", query_object(search->query, tree, to));
-    tree_set(tree, &edge, "via", doc_text(via));
+    SET_FIELD(tree, &edge, IncidentCall.from, query_object(search->query, tree, from));
+    SET_FIELD(tree, &edge, IncidentCall.to, query_object(search->query, tree, to));
+    SET_FIELD(tree, &edge, IncidentCall.via, doc_text(via));
     return edge;
 }

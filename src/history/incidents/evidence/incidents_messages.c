@@ -5,7 +5,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/text_match.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_peek.h"
 
 /* Identifies a workload in the parameter "logs". */
@@ -143,12 +143,12 @@ struct doc incidents_describe_log(struct incident_search *search, const struct i
             status = find_failing(pod, &search->scratch);
         }
         if (status != NULL) {
-            tree_set_some(tree, &log, "key", log_key(search, incident->workload));
-            tree_set_some(tree, &log, "namespace", namespace);
-            tree_set(tree, &log, "pod", tree_copy_text(tree, incidents_parts(key).name));
-            tree_set(tree, &log, "container",
+            SET_TEXT(tree, &log, IncidentLog.key, log_key(search, incident->workload));
+            SET_TEXT(tree, &log, IncidentLog.namespace, namespace);
+            SET_FIELD(tree, &log, IncidentLog.pod, tree_copy_text(tree, incidents_parts(key).name));
+            SET_FIELD(tree, &log, IncidentLog.container,
                 tree_copy_text(tree, GET_TEXT(status, ContainerStatus.name)));
-            tree_set(tree, &log, "previous",
+            SET_FIELD(tree, &log, IncidentLog.previous,
                 doc_bool(incident->report.symptom >= SYMPTOM_CRASH_LOOP &&
                          HAS(status, ContainerStatus.state.running) &&
                          HAS(status, ContainerStatus.lastState.terminated)));

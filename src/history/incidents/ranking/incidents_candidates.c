@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "controllers/pod_facts.h"
 #include "history/incidents/reads/node_changes.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 
@@ -46,11 +47,11 @@ static void examination_deinit(struct examination *examination)
 /* Put the field that was blamed, or the value that contains it, first. */
 static void set_field(struct tree *tree, struct doc *item, struct bytes path)
 {
-    struct doc *fields = tree_member(item, "fields");
+    struct doc *fields = tree_member(item, KEY_OF(IncidentChange.fields));
 
     for (uint32_t i = 0; i < tree_count(fields); i++) {
         struct doc field = fields->elements[i];
-        struct bytes prefix = tree_text(&field, "path");
+        struct bytes prefix = GET_TEXT(&field, FieldChange.path);
 
         if (prefix.size <= path.size && bytes_are_equal(prefix, bytes_of(path.base, prefix.size))) {
             memmove(fields->elements + 1, fields->elements, i * sizeof field);
@@ -58,7 +59,7 @@ static void set_field(struct tree *tree, struct doc *item, struct bytes path)
             break;
         }
     }
-    tree_set(tree, item, "field", tree_copy_text(tree, path));
+    SET_FIELD(tree, item, IncidentChange.field, tree_copy_text(tree, path));
 }
 
 static bool is_better(const struct incident_candidate *a, const struct incident_candidate *b)
@@ -90,7 +91,7 @@ void incidents_keep(struct incident_search *search, struct incident_candidate *c
         set_field(&search->tree, &candidate->item, candidate->field);
     }
     if (candidate->item.type == DOC_OBJECT && candidate->first < candidate->revision) {
-        tree_set(&search->tree, &candidate->item, "change", doc_text("created"));
+        SET_FIELD(&search->tree, &candidate->item, IncidentChange.change, doc_text("created"));
     }
 }
 

@@ -3,6 +3,7 @@
 #include "history/incidents/ranking/incidents_candidate.h"
 
 #include "base/auto.h"
+#include "schema/history/history_field.h"
 
 static struct object *get_readable(void *data, struct bytes key, uint64_t revision)
 {
@@ -36,13 +37,13 @@ struct doc incidents_describe_tracker(
         return doc_null();
     }
     suspension = release_undo_suspend(&reader, tracker);
-    tree_set(tree, &result, "tool", doc_text(gitops_tracking_source(&key)->tool));
-    tree_set(tree, &result, "object", query_object(search->query, tree, tracker));
+    SET_FIELD(tree, &result, IncidentGitOps.tool, doc_text(gitops_tracking_source(&key)->tool));
+    SET_FIELD(tree, &result, IncidentGitOps.object, query_object(search->query, tree, tracker));
     if (change->release != NULL && change->release->tool != GITOPS_HELM) {
-        tree_set_some(
-            tree, &result, "commit", incidents_copy_text(search, change->release->version));
+        SET_TEXT(tree, &result, IncidentGitOps.commit,
+            incidents_copy_text(search, change->release->version));
     }
-    tree_set_some(tree, &result, "suspend", suspension.command);
-    tree_set(tree, &result, "automated", doc_bool(suspension.is_needed));
+    SET_TEXT(tree, &result, IncidentGitOps.suspend, suspension.command);
+    SET_FIELD(tree, &result, IncidentGitOps.automated, doc_bool(suspension.is_needed));
     return result;
 }

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "history/incidents/symptoms/incidents_paths.h"
 #include "history/rollback/prediction/rollback_consequences.h"
+#include "schema/history/history_field.h"
 #include "state/object_doc.h"
 
 enum { TURNS_MAX = 2000 }; /* Of the simulated controllers. What they have done by then counts. */
@@ -100,8 +101,8 @@ enum err incidents_find_breakage(
         subject = query_object(search->query, &search->tree, finding->subject);
         out->needed = incidents_copy_text(search, finding->target);
         out->why = text_format(search->tree.arena, "a rollback would break %.*s/%.*s: %.*s",
-            TEXT_OF(tree_text(&subject, "type")), TEXT_OF(tree_text(&subject, "name")),
-            TEXT_OF(finding->why));
+            TEXT_OF(GET_TEXT(&subject, HistoryObject.type)),
+            TEXT_OF(GET_TEXT(&subject, HistoryObject.name)), TEXT_OF(finding->why));
     }
     return ERR_OK;
 }

@@ -5,7 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "history/query/query_why.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_peek.h"
 
 enum { CHAINS_MAX = 16 };
@@ -31,7 +31,7 @@ static const struct doc *trace(
     if (err != ERR_NOT_FOUND && err != ERR_GONE) {
         incidents_fail(analysis->search, err);
     }
-    return err == ERR_OK ? tree_at(answer, "steps") : NULL;
+    return err == ERR_OK ? GET(answer, WhyResult.steps) : NULL;
 }
 
 /* Whether the log records the change as a cause of the failing pod, or of the symptom itself. */
@@ -51,7 +51,7 @@ static bool is_recorded(struct incident_analysis *analysis, const struct inciden
     steps =
         trace(analysis, object_key_encoded(pod), object_created_revision(pod), &analysis->arena);
     FOR_EACH (step, steps) {
-        if ((uint64_t)tree_int(tree_at(step, "who"), "entry") == cause->index) {
+        if ((uint64_t)GET_INT(step, WhyStep.who.entry) == cause->index) {
             return true;
         }
     }
@@ -112,9 +112,9 @@ static struct incident_candidate choose_cause(
 
     CHECK(analysis->count > 0);
     if (cause.item.type == DOC_NULL) {
-        tree_set(tree, finding, "explanation",
+        SET_FIELD(tree, finding, Incident.explanation,
             doc_text("caused by a change to an object that you may not read"));
-        tree_set(tree, finding, "hidden", doc_bool(true));
+        SET_FIELD(tree, finding, Incident.hidden, doc_bool(true));
         return cause;
     }
     widen(analysis, &cause);
@@ -134,10 +134,10 @@ static struct incident_candidate choose_cause(
         explanation = tree_format(tree, "the log records that this change led to the %s",
             analysis->pod != NULL ? "failing pod" : "symptom");
     }
-    tree_set(tree, finding, "explanation", explanation);
-    tree_set(tree, finding, "confidence", doc_text(confidence));
-    tree_set(tree, &cause.item, "score", doc_int(cause.score));
-    tree_set(tree, &cause.item, "evidence", doc_text(evidence));
+    SET_FIELD(tree, finding, Incident.explanation, explanation);
+    SET_FIELD(tree, finding, Incident.confidence, doc_text(confidence));
+    SET_FIELD(tree, &cause.item, IncidentCause.score, doc_int(cause.score));
+    SET_FIELD(tree, &cause.item, IncidentCause.evidence, doc_text(evidence));
     return cause;
 }
 
@@ -190,7 +190,7 @@ void incidents_conclude(struct incident_analysis *analysis, struct incident_diag
         diagnosis->cause = choose_cause(analysis, &finding);
     } else {
         record_gaps(analysis);
-        tree_set(tree, &finding, "explanation", explain_nothing(analysis));
+        SET_FIELD(tree, &finding, Incident.explanation, explain_nothing(analysis));
     }
     for (uint32_t i = has_cause; i < analysis->count; i++) {
         struct incident_candidate *other = &analysis->candidates[i];
@@ -199,18 +199,18 @@ void incidents_conclude(struct incident_analysis *analysis, struct incident_diag
             (has_cause && other->revision == diagnosis->cause.revision)) {
             continue;
         }
-        tree_set(tree, &other->item, "score", doc_int(other->score));
+        SET_FIELD(tree, &other->item, IncidentChange.score, doc_int(other->score));
         if (has_cause && incidents_is_equally_likely(&analysis->candidates[0], other)) {
-            tree_set(tree, &other->item, "equallyLikely", doc_bool(true));
+            SET_FIELD(tree, &other->item, IncidentChange.equallyLikely, doc_bool(true));
         }
         tree_append(tree, &others, other->item);
     }
-    tree_set_some(tree, &finding, "probe", analysis->probe);
+    SET_TEXT(tree, &finding, Incident.probe, analysis->probe);
     if (others.count > 0) {
-        tree_set(tree, &finding, "candidates", others);
+        SET_FIELD(tree, &finding, Incident.candidates, others);
     }
     if (analysis->gaps.count > 0) {
-        tree_set(tree, &finding, "notExamined", analysis->gaps);
+        SET_FIELD(tree, &finding, Incident.notExamined, analysis->gaps);
     }
     if (pod != NULL &&
         incidents_may_read(analysis->search, object_key_encoded(pod), object_revision(pod))) {

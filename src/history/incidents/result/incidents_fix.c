@@ -6,6 +6,7 @@
 #include "base/shell_quote.h"
 #include "base/text.h"
 #include "history/rollback/execution/rollback_health.h"
+#include "schema/history/history_field.h"
 
 enum { INTERVALS_MAX = 256, CREATED_MAX = 64, UPDATED_MAX = 1024 };
 
@@ -53,8 +54,9 @@ static struct bytes name_of(struct incident_search *search, struct bytes key)
 {
     const struct doc object = query_object(search->query, &search->tree, key);
 
-    return text_format(search->tree.arena, "%.*s/%.*s", TEXT_OF(tree_text(&object, "type")),
-        TEXT_OF(tree_text(&object, "name")));
+    return text_format(search->tree.arena, "%.*s/%.*s",
+        TEXT_OF(GET_TEXT(&object, HistoryObject.type)),
+        TEXT_OF(GET_TEXT(&object, HistoryObject.name)));
 }
 
 /* The object, if it is newer than the target. */
@@ -225,16 +227,16 @@ void incidents_offer_fix(struct incident_search *search, const struct incident *
         examine_deletions(&fixing);
     }
     if (undo->command.size == 0) {
-        tree_set_some(tree, release, "noFix", undo->note);
+        SET_TEXT(tree, release, IncidentRelease.noFix, undo->note);
         return;
     }
     delete_new_cause(&fixing, cause->deployed_key);
     add_step(&fixing, incidents_plan_restart(search, origin, failing, undo->target));
-    tree_set(tree, &fix, "command", doc_string(undo->command));
-    tree_set_some(tree, &fix, "then", undo->then);
-    tree_set_some(tree, &fix, "note", undo->note);
+    SET_FIELD(tree, &fix, IncidentFix.command, doc_string(undo->command));
+    SET_TEXT(tree, &fix, IncidentFix.then, undo->then);
+    SET_TEXT(tree, &fix, IncidentFix.note, undo->note);
     if (undo->has_values) {
-        tree_set(tree, &fix, "hasValues", doc_bool(true));
+        SET_FIELD(tree, &fix, IncidentFix.hasValues, doc_bool(true));
     }
-    tree_set(tree, release, "fix", fix);
+    SET_FIELD(tree, release, IncidentRelease.fix, fix);
 }

@@ -4,7 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/object_peek.h"
 
 /* The arguments of `kubectl label` that turn the labels `from` into `to`. */
@@ -125,14 +125,14 @@ struct doc incidents_kubectl_undo(
     struct doc undo = doc_object();
 
     if (after != NULL && before != NULL && is_node) {
-        tree_set_some(tree, &undo, "command", node_command(after, before, tree->arena));
-        tree_set_some(tree, &undo, "inverse", node_command(before, after, tree->arena));
+        SET_TEXT(tree, &undo, IncidentUndo.command, node_command(after, before, tree->arena));
+        SET_TEXT(tree, &undo, IncidentUndo.inverse, node_command(before, after, tree->arena));
     } else if (after != NULL && before == NULL &&
                !object_peek_has(after, "status", "completionTime")) {
-        tree_set_some(tree, &undo, "command", stop_command(after, true, tree->arena));
-        tree_set_some(tree, &undo, "inverse", stop_command(after, false, tree->arena));
-        tree_set(
-            tree, &undo, "note", doc_text("this stops the new workload, and does not delete it"));
+        SET_TEXT(tree, &undo, IncidentUndo.command, stop_command(after, true, tree->arena));
+        SET_TEXT(tree, &undo, IncidentUndo.inverse, stop_command(after, false, tree->arena));
+        SET_FIELD(tree, &undo, IncidentUndo.note,
+            doc_text("this stops the new workload, and does not delete it"));
     }
-    return tree_text(&undo, "command").size > 0 ? undo : doc_null();
+    return GET_TEXT(&undo, IncidentUndo.command).size > 0 ? undo : doc_null();
 }

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/timestamp.h"
 #include "history/incidents/symptoms/incidents_paths.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 
 enum { EDGES_MAX = 256 };
 
@@ -26,8 +26,8 @@ struct doc incidents_describe_time(struct tree *tree, uint64_t revision, uint64_
     struct doc doc = doc_object();
 
     timestamp_write(time_ms < TIMESTAMP_MS_MAX ? time_ms : TIMESTAMP_MS_MAX, text);
-    tree_set(tree, &doc, "revision", doc_uint(revision));
-    tree_set(tree, &doc, "time", tree_copy_text(tree, bytes_of_string(text)));
+    SET_FIELD(tree, &doc, HistoryPoint.revision, doc_uint(revision));
+    SET_FIELD(tree, &doc, HistoryPoint.time, tree_copy_text(tree, bytes_of_string(text)));
     return doc;
 }
 
@@ -132,7 +132,7 @@ static void skip_analysis(struct incident_search *search, struct incident *incid
     incident->diagnosis = diagnosis;
     diagnosis->identity = incidents_identity(search, incident->workload, incident->onset.revision);
     diagnosis->finding = doc_object();
-    tree_set(tree, &diagnosis->finding, "explanation",
+    SET_FIELD(tree, &diagnosis->finding, Incident.explanation,
         tree_format(tree, "not analysed: there are more than %u newer incidents", INCIDENTS_MAX));
 }
 
@@ -152,17 +152,20 @@ static void describe_symptom(
     struct tree *tree = &search->tree;
     const struct incident *next = next_hop(incident);
 
-    tree_set(tree, item, "workload", query_object(search->query, tree, incident->workload));
-    tree_set(tree, item, "symptom", doc_text(symptom_name(incident->report.symptom)));
-    tree_set_some(tree, item, "message", incident->report.message);
-    tree_set_some(tree, item, "pod",
+    SET_FIELD(tree, item, IncidentSymptom.workload,
+        query_object(search->query, tree, incident->workload));
+    SET_FIELD(
+        tree, item, IncidentSymptom.symptom, doc_text(symptom_name(incident->report.symptom)));
+    SET_TEXT(tree, item, IncidentSymptom.message, incident->report.message);
+    SET_TEXT(tree, item, IncidentSymptom.pod,
         incident->template.size > 0 ? incidents_parts(incident->key).name
                                     : incident->diagnosis->pod);
-    tree_set_some(tree, item, "container", incident->report.container);
-    tree_set(tree, item, "start",
+    SET_TEXT(tree, item, IncidentSymptom.container, incident->report.container);
+    SET_FIELD(tree, item, IncidentSymptom.start,
         incidents_describe_time(tree, incident->start.revision, incident->start.time_ms));
     if (next != NULL && is_readable(search, next)) {
-        tree_set(tree, item, "through", query_object(search->query, tree, next->workload));
+        SET_FIELD(
+            tree, item, IncidentSymptom.through, query_object(search->query, tree, next->workload));
     }
 }
 
@@ -189,17 +192,17 @@ static struct doc describe_members(
         if (incident != root &&
             !(incident->is_dropped && bytes_are_equal(incident->workload, root->workload))) {
             describe_symptom(search, incident, &entry);
-            set_time(tree, &entry, "end", incident->end);
+            set_time(tree, &entry, KEY_OF(IncidentSymptom.end), incident->end);
             tree_append(tree, &affected, entry);
         }
     }
     end = failing.count > 0 ? (struct incident_time){0} : end;
-    set_time(tree, item, "end", end);
+    set_time(tree, item, KEY_OF(Incident.end), end);
     if (end.revision != root->end.revision) {
-        set_time(tree, item, "recovered", root->end);
+        set_time(tree, item, KEY_OF(Incident.recovered), root->end);
     }
     if (affected.count > 0) {
-        tree_set(tree, item, "affected", affected);
+        SET_FIELD(tree, item, Incident.affected, affected);
     }
     return failing;
 }
@@ -207,8 +210,9 @@ static struct doc describe_members(
 static void add_edge(struct tree *tree, struct doc *edges, struct doc edge)
 {
     for (uint32_t i = 0; i < edges->count; i++) {
-        if (doc_is_equal(tree_at(&edges->elements[i], "from"), tree_at(&edge, "from")) &&
-            doc_is_equal(tree_at(&edges->elements[i], "to"), tree_at(&edge, "to"))) {
+        if (doc_is_equal(
+                GET(&edges->elements[i], IncidentCall.from), GET(&edge, IncidentCall.from)) &&
+            doc_is_equal(GET(&edges->elements[i], IncidentCall.to), GET(&edge, IncidentCall.to))) {
             return;
         }
     }
@@ -266,12 +270,12 @@ static struct doc describe(struct incident_search *search, const struct outage *
     const struct incident_diagnosis *diagnosis = origin->diagnosis;
     struct doc item = doc_object(), failing;
 
-    tree_set(tree, &item, "id",
+    SET_FIELD(tree, &item, Incident.id,
         tree_format(tree, "%08x", (unsigned)(siphash(seed, diagnosis->identity) & UINT32_MAX)));
     describe_symptom(search, root, &item);
     failing = describe_members(search, outage, &item);
     if (next_hop(root) != NULL && is_readable(search, origin)) {
-        tree_set(tree, &item, "root", query_object(search->query, tree, origin->workload));
+        SET_FIELD(tree, &item, Incident.root, query_object(search->query, tree, origin->workload));
     }
     if (origin->end.revision == 0 && doc_get(&failing, origin->workload) == NULL) {
         tree_set_bytes(tree, &failing, origin->workload, doc_null());
@@ -287,12 +291,13 @@ static struct doc describe(struct incident_search *search, const struct outage *
     if (diagnosis->cause.item.type == DOC_OBJECT) {
         incidents_offer_undo(search, origin, &failing, &item);
     } else if (diagnosis->cause.weight == WEIGHT_NONE) {
-        set_list(tree, &item, "recentChanges", incidents_recent_changes(search, origin));
+        set_list(
+            tree, &item, KEY_OF(Incident.recentChanges), incidents_recent_changes(search, origin));
     }
     if (failing.count > 0 && origin->report.symptom != SYMPTOM_NO_ENDPOINTS) {
-        set_list(tree, &item, "log", incidents_describe_log(search, origin));
+        set_list(tree, &item, KEY_OF(Incident.log), incidents_describe_log(search, origin));
     }
-    set_list(tree, &item, "calls", describe_calls(search, outage));
+    set_list(tree, &item, KEY_OF(Incident.calls), describe_calls(search, outage));
     return item;
 }
 
@@ -337,7 +342,7 @@ void incidents_report(struct incident_search *search, struct doc *answer)
 
     map_init(&outages, seed, MAP_COUNT_MAX);
     if (reported != NULL) {
-        tree_set(&search->tree, answer, "reported", doc_bool(true));
+        SET_FIELD(&search->tree, answer, IncidentsResult.reported, doc_bool(true));
         add_chain(search, &outages, reported);
     }
     incidents_expect(search, count_ongoing(search));
@@ -351,7 +356,7 @@ void incidents_report(struct incident_search *search, struct doc *answer)
             continue;
         }
         if (has_ended && outages.count >= request->count_max) {
-            tree_set(&search->tree, answer, "more", doc_bool(true));
+            SET_FIELD(&search->tree, answer, IncidentsResult.more, doc_bool(true));
             continue;
         }
         if (incident->diagnosis == NULL && analysed++ >= INCIDENTS_MAX) {
@@ -363,10 +368,10 @@ void incidents_report(struct incident_search *search, struct doc *answer)
          search->tree.err == ERR_OK && map_next(&outages, &at, &identity, &outage);) {
         struct doc item = describe(search, outage);
 
-        tree_append(&search->tree, tree_at(&item, "end") != NULL ? &ended : &items, item);
+        tree_append(&search->tree, HAS(&item, Incident.end) ? &ended : &items, item);
     }
     FOR_EACH (item, &ended) {
         tree_append(&search->tree, &items, *item);
     }
-    tree_set(&search->tree, answer, "items", items);
+    SET_FIELD(&search->tree, answer, IncidentsResult.items, items);
 }

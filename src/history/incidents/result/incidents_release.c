@@ -3,6 +3,7 @@
 #include "history/incidents/result/incidents_result.h"
 
 #include "base/text.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 
@@ -64,7 +65,7 @@ static void read_command(struct collection *collection, const struct incident_ca
         .after = incidents_before_entry(search, cause->revision),
         .to = cause->revision,
         .who = {.actor = collection->release.user,
-            .session = tree_text(tree_at(&cause->item, "who"), "session"),
+            .session = GET_TEXT(&cause->item, IncidentCause.who.session),
             .is_asking = true},
         .on_change = on_command_change,
         .data = collection};
@@ -99,8 +100,8 @@ static void read_members(struct collection *collection)
 static struct incident_release read_release(
     struct incident_search *search, const struct incident_candidate *cause, struct bytes namespace)
 {
-    const struct doc *who = tree_at(&cause->item, "who");
-    struct bytes with = tree_text(who, "with"), user = tree_text(who, "user");
+    const struct doc *who = GET(&cause->item, IncidentCause.who);
+    struct bytes with = GET_TEXT(who, Author.with), user = GET_TEXT(who, Author.user);
     struct collection collection = {.search = search,
         .release = {.objects = doc_object(),
             .first = cause->revision,
@@ -131,7 +132,7 @@ static bool has_change(const struct incident_release *release,
     }
     return cause->revision >= release->first && cause->revision <= release->last &&
            bytes_are_equal(release->namespace, namespace) &&
-           bytes_are_equal(release->user, tree_text(tree_at(&cause->item, "who"), "user"));
+           bytes_are_equal(release->user, GET_TEXT(&cause->item, IncidentCause.who.user));
 }
 
 struct incident_release *incidents_find_release(

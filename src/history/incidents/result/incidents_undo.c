@@ -10,6 +10,7 @@
 #include "history/incidents/result/incidents_result.h"
 #include "history/rollback/execution/rollback_manifests.h"
 #include "history/rollback/rollback.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
@@ -177,36 +178,36 @@ static struct doc describe(const struct undo *undo)
 
     for (uint32_t i = 0; i < undo->count; i++) {
         struct doc object = query_object(undo->search->query, tree, undo->keys[i]);
-        struct bytes word =
-            shell_quote(text_format(scratch, "%.*s/%.*s", TEXT_OF(tree_text(&object, "type")),
-                            TEXT_OF(tree_text(&object, "name"))),
-                scratch);
+        struct bytes word = shell_quote(
+            text_format(scratch, "%.*s/%.*s", TEXT_OF(GET_TEXT(&object, HistoryObject.type)),
+                TEXT_OF(GET_TEXT(&object, HistoryObject.name))),
+            scratch);
 
         words = text_format(scratch, "%.*s %.*s", TEXT_OF(words), TEXT_OF(word));
-        if (tree_text(&object, "namespace").size > 0) {
-            namespace = tree_text(&object, "namespace");
+        if (GET_TEXT(&object, HistoryObject.namespace).size > 0) {
+            namespace = GET_TEXT(&object, HistoryObject.namespace);
         }
-        (void)doc_object_remove(&object, bytes_of_string("type"));
+        (void)doc_object_remove(&object, KEY_BYTES(HistoryObject.type));
         tree_append(tree, &objects, object);
     }
-    tree_set(tree, &request, "objects", objects);
-    tree_set(tree, &request, "to", doc_uint(undo->to));
-    tree_set(tree, &request, "until", doc_uint(undo->until));
+    SET_FIELD(tree, &request, RollbackRequest.objects, objects);
+    SET_FIELD(tree, &request, RollbackRequest.to, doc_uint(undo->to));
+    SET_FIELD(tree, &request, RollbackRequest.until, doc_uint(undo->until));
     if (undo->options.restarts) {
-        tree_set(tree, &request, "restart", doc_bool(true));
+        SET_FIELD(tree, &request, RollbackRequest.restart, doc_bool(true));
     }
     if (undo->options.replaces) {
-        tree_set(tree, &request, "replace", doc_bool(true));
+        SET_FIELD(tree, &request, RollbackRequest.replace, doc_bool(true));
     }
-    tree_set(tree, &result, "command",
+    SET_FIELD(tree, &result, IncidentUndo.command,
         tree_format(tree, "reckon rollback%.*s%s%.*s --to %llu --until %llu%s%s", TEXT_OF(words),
             namespace.size > 0 ? " -n " : "", TEXT_OF(namespace), (unsigned long long)undo->to,
             (unsigned long long)undo->until, undo->options.restarts ? " --restart" : "",
             undo->options.replaces ? " --replace" : ""));
-    tree_set(tree, &result, "request", request);
-    tree_set_some(tree, &result, "note", undo->note);
+    SET_FIELD(tree, &result, IncidentUndo.request, request);
+    SET_TEXT(tree, &result, IncidentUndo.note, undo->note);
     if (undo->is_unchecked) {
-        tree_set(tree, &result, "unchecked", doc_bool(true));
+        SET_FIELD(tree, &result, IncidentUndo.unchecked, doc_bool(true));
     }
     return result;
 }
@@ -492,14 +493,14 @@ static struct doc describe_release(struct undo undo, const struct incident_relea
         tree_append(tree, &objects,
             query_object(undo.search->query, tree, doc_key(&release->objects.members[i])));
     }
-    tree_set(tree, &result, "tool", doc_string(release->tool));
-    tree_set(tree, &result, "who", *tree_at(&undo.cause->item, "who"));
-    tree_set(tree, &result, "count", doc_uint(release->objects.count));
-    tree_set(tree, &result, "objects", objects);
+    SET_FIELD(tree, &result, IncidentRelease.tool, doc_string(release->tool));
+    SET_FIELD(tree, &result, IncidentRelease.who, *GET(&undo.cause->item, IncidentCause.who));
+    SET_FIELD(tree, &result, IncidentRelease.count, doc_uint(release->objects.count));
+    SET_FIELD(tree, &result, IncidentRelease.objects, objects);
     undo.note = bytes_of(NULL, 0);
     choose_objects(&undo, release, true);
     if (undo.count > 1 && try_whole(&undo)) {
-        tree_set(tree, &result, "undo", describe(&undo));
+        SET_FIELD(tree, &result, IncidentRelease.undo, describe(&undo));
     }
     return result;
 }
@@ -508,7 +509,7 @@ static struct doc command_of(struct tree *tree, struct doc text)
 {
     struct doc offer = doc_object();
 
-    tree_set(tree, &offer, "command", text);
+    SET_FIELD(tree, &offer, IncidentUndo.command, text);
     return offer;
 }
 
@@ -516,21 +517,21 @@ static struct doc command_of(struct tree *tree, struct doc text)
 static const char *find_warning(const struct undo *undo)
 {
     const struct incident_candidate *cause = undo->cause;
-    const struct doc *who = tree_at(&cause->item, "who");
+    const struct doc *who = GET(&cause->item, IncidentCause.who);
     enum builtin kind = incidents_kind(cause->key);
-    struct bytes namespace, with = tree_text(who, "with");
-    const bool is_account = incidents_account(tree_text(who, "user"), &namespace).size > 0 &&
-                            !text_begins(with, "kubectl") && tree_at(who, "back") == NULL;
+    struct bytes namespace, with = GET_TEXT(who, Author.with);
+    const bool is_account = incidents_account(GET_TEXT(who, Author.user), &namespace).size > 0 &&
+                            !text_begins(with, "kubectl") && !HAS(who, Author.back);
     const bool is_program = is_account || gitops_tracking_is_deploy_tool(with) ||
-                            gitops_tracking_is_deploy_tool(tree_text(who, "user"));
+                            gitops_tracking_is_deploy_tool(GET_TEXT(who, Author.user));
 
     /* Somebody changed what a tool is to deploy, and the tool follows the undo as well. */
     if (cause->deployed != NULL && cause->release == NULL &&
-        tree_at(&cause->item, "gitops") == NULL) {
+        !HAS(&cause->item, IncidentCause.gitops)) {
         return NULL;
     }
-    if (tree_at(&cause->item, "gitops") != NULL
-            ? tree_is_true(tree_at(&cause->item, "gitops"), "automated")
+    if (HAS(&cause->item, IncidentCause.gitops)
+            ? GET_BOOL(&cause->item, IncidentCause.gitops.automated)
             : undo->is_reapplied && is_program) {
         return "a GitOps tool will apply the change again: revert it in the repository, or suspend "
                "the tool first";
@@ -559,7 +560,7 @@ static struct doc plan_undo(struct undo *undo, const struct incident *origin, st
     struct incident_release *release;
     struct doc offer;
 
-    if (cause->has_controller || tree_text(tree_at(&cause->item, "who"), "reactor").size > 0) {
+    if (cause->has_controller || GET_TEXT(&cause->item, IncidentCause.who.reactor).size > 0) {
         undo->refusal = bytes_of_string(
             "a controller manages the object: change its owner, or the controller's settings");
         return doc_null();
@@ -571,7 +572,7 @@ static struct doc plan_undo(struct undo *undo, const struct incident *origin, st
         if (release->description.type == DOC_NULL) {
             release->description = describe_release(*undo, release);
         }
-        tree_set(&search->tree, item, "release", release->description);
+        SET_FIELD(&search->tree, item, Incident.release, release->description);
     }
     /* Stopping the failing workload itself would repair nothing. */
     if (undo->is_harmful && undo->failing->count > 0 &&
@@ -609,7 +610,7 @@ static void name_release(struct incident_search *search, const struct incident *
 {
     const struct incident_candidate *cause = &origin->diagnosis->cause;
     struct tree *tree = &search->tree;
-    struct doc release = tree_shallow(tree, tree_at(item, "release"));
+    struct doc release = tree_shallow(tree, GET(item, Incident.release));
     const struct doc record = release_describe(tree, cause->deployed);
     const bool is_elsewhere =
         cause->deployed->tool == GITOPS_HELM &&
@@ -621,18 +622,19 @@ static void name_release(struct incident_search *search, const struct incident *
 
         release = doc_object();
         tree_append(tree, &objects, query_object(search->query, tree, cause->deployed_key));
-        tree_set(tree, &release, "tool", doc_string(tree_text(&record, "tool")));
-        tree_set(tree, &release, "who", *tree_at(&cause->item, "who"));
-        tree_set(tree, &release, "objects", objects);
+        SET_FIELD(
+            tree, &release, IncidentRelease.tool, doc_string(GET_TEXT(&record, Release.tool)));
+        SET_FIELD(tree, &release, IncidentRelease.who, *GET(&cause->item, IncidentCause.who));
+        SET_FIELD(tree, &release, IncidentRelease.objects, objects);
     }
-    tree_set(tree, &release, "name",
+    SET_FIELD(tree, &release, IncidentRelease.name,
         doc_string(release_format(
             cause->deployed, is_elsewhere ? RELEASE_QUALIFIED : RELEASE_SHORT, tree->arena)));
-    tree_set(tree, &release, "record", record);
+    SET_FIELD(tree, &release, IncidentRelease.record, record);
     if (is_urgent) {
         incidents_offer_fix(search, origin, failing, &release);
     }
-    tree_set(tree, item, "release", release);
+    SET_FIELD(tree, item, Incident.release, release);
 }
 
 void incidents_offer_undo(struct incident_search *search, const struct incident *origin,
@@ -653,24 +655,24 @@ void incidents_offer_undo(struct incident_search *search, const struct incident 
     }
     then = failing->count > 0 ? plan_restart(&undo, origin, failing) : then;
     if (then.type != DOC_NULL && offer.type != DOC_NULL) {
-        tree_set(tree, &offer, "then", then);
+        SET_FIELD(tree, &offer, IncidentUndo.then, then);
     } else if (then.type != DOC_NULL && (!is_in_effect || is_new_address(cause))) {
         offer = command_of(tree, then);
-        tree_set(tree, &offer, "note",
+        SET_FIELD(tree, &offer, IncidentUndo.note,
             doc_text(is_in_effect
                          ? "the pods may still call the former address of the Service"
                          : "the change has been undone, but pods may still have its value"));
     }
     if (offer.type != DOC_NULL) {
-        tree_set(tree, &change, "undo", offer);
+        SET_FIELD(tree, &change, IncidentCause.undo, offer);
     } else {
-        tree_set(tree, &change, "noUndo", explain_no_undo(&undo, is_in_effect));
+        SET_FIELD(tree, &change, IncidentCause.noUndo, explain_no_undo(&undo, is_in_effect));
     }
     warning = is_in_effect ? find_warning(&undo) : NULL;
     if (warning != NULL) {
-        tree_set(tree, &change, "warning", doc_text(warning));
+        SET_FIELD(tree, &change, IncidentCause.warning, doc_text(warning));
     }
-    tree_set(tree, item, "cause", change);
+    SET_FIELD(tree, item, Incident.cause, change);
     if (cause->deployed != NULL) {
         name_release(search, origin, failing, is_in_effect && failing->count > 0, item);
     }

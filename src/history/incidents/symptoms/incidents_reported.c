@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "base/text_match.h"
 #include "history/query/query_deletion.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "schema/label_selector.h"
 
 enum {
@@ -488,8 +488,8 @@ static struct bytes find_effect(struct graph *graph, const struct past_change *c
             object_map_get(view_map(before), victim) != NULL) {
             name = query_object(top->search->query, &top->search->tree, found->subject);
             return text_format(&top->arena, "this change affects %.*s/%.*s: %.*s",
-                TEXT_OF(tree_text(&name, "type")), TEXT_OF(tree_text(&name, "name")),
-                TEXT_OF(found->why));
+                TEXT_OF(GET_TEXT(&name, HistoryObject.type)),
+                TEXT_OF(GET_TEXT(&name, HistoryObject.name)), TEXT_OF(found->why));
         }
     }
     return bytes_of(NULL, 0);

@@ -2,6 +2,7 @@
 #include "history/replay/authors/impersonation.h"
 
 #include "base/text.h"
+#include "schema/history/history_field.h"
 
 struct doc impersonation_find(
     struct tree *tree, const struct actor *actor, const struct doc *details)
@@ -39,8 +40,8 @@ struct bytes impersonation_format(struct arena *arena, struct bytes impersonator
 
 struct bytes impersonation_add_hints(struct arena *arena, struct bytes name, const struct doc *who)
 {
-    const struct doc *candidates = tree_at(who, "candidates");
-    const struct bytes session_name = tree_text(who, "sessionName");
+    const struct doc *candidates = GET(who, Author.candidates);
+    const struct bytes session_name = GET_TEXT(who, Author.sessionName);
 
     if (session_name.size > 0) {
         name = text_format(arena, "%.*s (session %.*s)", TEXT_OF(name), TEXT_OF(session_name));
@@ -57,11 +58,12 @@ struct bytes impersonation_add_hints(struct arena *arena, struct bytes name, con
 
 struct bytes impersonation_author(struct arena *arena, const struct doc *who)
 {
-    const struct bytes controller = tree_text(who, "reactor");
+    const struct bytes controller = GET_TEXT(who, Author.reactor);
 
     if (controller.size > 0) {
         return controller;
     }
     return impersonation_add_hints(arena,
-        impersonation_format(arena, tree_text(who, "impersonator"), tree_text(who, "user")), who);
+        impersonation_format(arena, GET_TEXT(who, Author.impersonator), GET_TEXT(who, Author.user)),
+        who);
 }

@@ -9,7 +9,7 @@
 #include "history/releases/undo/release_undo.h"
 #include "history/rollback/plan/doc_path.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
+#include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
 
@@ -200,30 +200,30 @@ struct doc rollback_manifests_request(struct tree *tree, const struct rollback_s
     const char *obstacle = rollback_manifests_obstacle(step), *omission = find_omission(step);
     struct doc request = doc_object(), expected;
 
-    tree_set_some(tree, &request, "managedBy",
+    SET_TEXT(tree, &request, SourceChange.managedBy,
         gitops_tracking_tool_of(step->old.type != DOC_NULL ? &step->old : &step->wanted));
     if (obstacle != NULL) {
-        tree_set(tree, &request, "obstacle", explain_obstacle(tree, step, obstacle));
+        SET_FIELD(tree, &request, SourceChange.obstacle, explain_obstacle(tree, step, obstacle));
         return request;
     }
-    tree_set(tree, &request, "version", doc_text(step->kind->version));
+    SET_FIELD(tree, &request, SourceChange.version, doc_text(step->kind->version));
     if (omission != NULL) {
-        tree_set(tree, &request, "skip", doc_bool(true));
-        tree_set(tree, &request, "warning", doc_text(omission));
+        SET_FIELD(tree, &request, SourceChange.skip, doc_bool(true));
+        SET_FIELD(tree, &request, SourceChange.warning, doc_text(omission));
         return request;
     }
     if (step->volume != NULL) {
-        tree_set(tree, &request, "warning",
+        SET_FIELD(tree, &request, SourceChange.warning,
             tree_format(tree,
                 "it binds only after you remove spec.claimRef.uid from its PersistentVolume: "
                 "kubectl patch pv %.*s -p '{\"spec\":{\"claimRef\":{\"uid\":null}}}'",
                 TEXT_OF(lookup_key(step->volume).name)));
     }
     if (step->managers.type == DOC_ARRAY) {
-        tree_set(tree, &request, "managers", step->managers);
+        SET_FIELD(tree, &request, SourceChange.managers, step->managers);
     }
     if (step->verb == ROLLBACK_UNDELETE) {
-        tree_set(tree, &request, "manifest", manifest_of(tree, step));
+        SET_FIELD(tree, &request, SourceChange.manifest, manifest_of(tree, step));
         return request;
     }
     expected = rollback_restorable_fields(tree, step->kind, &step->old);
@@ -231,12 +231,12 @@ struct doc rollback_manifests_request(struct tree *tree, const struct rollback_s
         /* A deletion request must not reveal the Secret's values. */
         doc_path_set(tree, &expected, "data", NULL);
         doc_path_set(tree, &expected, "metadata annotations", NULL);
-        tree_set(tree, &request, "withoutValues", doc_bool(true));
+        SET_FIELD(tree, &request, SourceChange.withoutValues, doc_bool(true));
     }
-    tree_set_some(tree, &request, "uid", GET_TEXT(&step->old, Object.metadata.uid));
-    tree_set(tree, &request, "expected", expected);
+    SET_TEXT(tree, &request, SourceChange.uid, GET_TEXT(&step->old, Object.metadata.uid));
+    SET_FIELD(tree, &request, SourceChange.expected, expected);
     if (step->verb != ROLLBACK_DELETE) {
-        tree_set(tree, &request, "patch", patch_of(tree, step));
+        SET_FIELD(tree, &request, SourceChange.patch, patch_of(tree, step));
     }
     return request;
 }

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/releases/release_finder.h"
+#include "schema/history/history_field.h"
 
 enum { ARENA_MAX = 64 << 20 };
 
@@ -39,12 +40,12 @@ static enum err add_member(
     if (object_key_decode(copy(tree, change->key), &key) != ERR_OK) {
         return tree->err != ERR_OK ? tree->err : ERR_CORRUPT;
     }
-    tree_set_some(tree, &object, "group", key.group);
-    tree_set_some(tree, &object, "resource", key.resource);
-    tree_set_some(tree, &object, "namespace", key.namespace);
-    tree_set_some(tree, &object, "name", key.name);
+    SET_TEXT(tree, &object, RollbackScope.group, key.group);
+    SET_TEXT(tree, &object, RollbackScope.resource, key.resource);
+    SET_TEXT(tree, &object, RollbackScope.namespace, key.namespace);
+    SET_TEXT(tree, &object, RollbackScope.name, key.name);
     if (key.group.size == 0 && text_is(key.resource, "namespaces")) {
-        tree_set(tree, &object, "withoutContents", doc_bool(true));
+        SET_FIELD(tree, &object, RollbackScope.withoutContents, doc_bool(true));
     }
     if (!tree_has(&release->objects, &object)) {
         tree_append(tree, &release->objects, object);
