@@ -5,12 +5,13 @@
 #include <stdio.h>
 
 #include "agent/pod_life_impl.h"
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "schema/moment.h"
 #include "schema/tree.h"
 
-enum { RETRY_FIRST_MS = 500, RETRY_MAX_MS = 60000, EVICTION_GRACE_MS = 1000, FORCED_GRACE_S = 2 };
+enum { RETRY_FIRST_MS = 500, RETRY_MAX_MS = 64000, EVICTION_GRACE_MS = 1000, FORCED_GRACE_S = 2 };
 
 #define TO(stage) (1u << POD_##stage)
 static const unsigned moves[POD_STAGES] = {
@@ -135,18 +136,14 @@ static bool is_ending(const struct pod_life *life)
 static void fail_pod(struct step *step)
 {
     struct pod_life *life = step->life;
-    uint64_t delay_ms = RETRY_FIRST_MS;
 
     if (is_unwanted(life) && step->input->err == ERR_CANCELED) {
         return;
     }
     pod_life_tell(step, true, -1, step->input->reason, "%s",
         step->input->text == NULL ? err_text(step->input->err) : step->input->text);
-    for (uint32_t i = 0; i < life->failures && delay_ms < RETRY_MAX_MS; i++) {
-        delay_ms *= 2;
-    }
-    life->failures++;
-    life->not_before_ms = step->input->now_ms + delay_ms;
+    life->not_before_ms =
+        step->input->now_ms + backoff_exact(RETRY_FIRST_MS, RETRY_MAX_MS, life->failures++);
 }
 
 /* The pod fails before its containers have ended. */

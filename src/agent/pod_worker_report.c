@@ -5,6 +5,7 @@
 
 #include "agent/pod_status.h"
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/text.h"
 #include "base/trace.h"
 
@@ -94,10 +95,8 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
     worker->sent = doc_null();
     worker->incarnation = 0;
     worker->is_status_due = true;
-    worker->retry_ms = worker->retry_ms == 0                 ? RETRY_FIRST_MS
-                       : worker->retry_ms * 2 > RETRY_MAX_MS ? RETRY_MAX_MS
-                                                             : worker->retry_ms * 2;
-    env_timer_start(worker->due, worker->retry_ms, 0);
+    env_timer_start(worker->due,
+        backoff_next(worker->shared.env, &worker->retry_ms, RETRY_FIRST_MS, RETRY_MAX_MS), 0);
     /* The status may never fit, and deleting the pod is what frees space. */
     if ((outcome->code == 507 || outcome->code == 413) && worker->is_forgetting) {
         forget(worker);

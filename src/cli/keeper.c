@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/check.h"
 
 enum {
@@ -55,10 +56,7 @@ static void pause_then_start(struct keeper *keeper)
     }
     move(keeper, WAITING);
     env_timer_start(keeper->timer, keeper->delay_ms, 0);
-    keeper->delay_ms *= 2;
-    if (keeper->delay_ms > KEEPER_DELAY_MAX_MS) {
-        keeper->delay_ms = KEEPER_DELAY_MAX_MS;
-    }
+    keeper->delay_ms = (uint32_t)backoff_exact(keeper->delay_ms, KEEPER_DELAY_MAX_MS, 1);
 }
 
 static void end(struct keeper *keeper)

@@ -20,6 +20,7 @@
 #include "agent/network/nftables_linux.h"
 #include "agent/volumes/csi_linux.h"
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/trace.h"
 #include "cli/local/loopback_dns_linux.h"
 #include "cli/up_host_linux.h"
@@ -270,8 +271,7 @@ static void be_first(struct first *first, const sigset_t *awaited)
         if (number > 0) {
             on_signal(first, number);
         } else if (errno == EAGAIN && first->agent == 0) {
-            first->delay_ms =
-                first->delay_ms * 2 < DELAY_MAX_MS ? first->delay_ms * 2 : DELAY_MAX_MS;
+            first->delay_ms = (uint32_t)backoff_exact(first->delay_ms, DELAY_MAX_MS, 1);
             start_agent(first);
         }
         reap(first);

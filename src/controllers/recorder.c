@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/heap.h"
 #include "base/map.h"
@@ -559,8 +560,7 @@ void recorder_answered(struct recorder *recorder, bool took_effect, uint64_t now
         if (took_effect) {
             note->count -= note->taken;
             note->next_ms = now_ms + note->interval_ms;
-            note->interval_ms =
-                note->interval_ms < INTERVAL_MAX_MS / 2 ? 2 * note->interval_ms : INTERVAL_MAX_MS;
+            note->interval_ms = backoff_exact(note->interval_ms, INTERVAL_MAX_MS, 1);
             /* Where nothing more happens it is forgotten after that: what repeats slowly has to be
              * known still. */
             if (note->count == 0) {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/trace.h"
 
@@ -102,15 +103,8 @@ static void start_timer(struct peer *peer, uint64_t delay_ms)
 /* Try again after a while: a random part of the wait keeps servers from doing so in step. */
 static void connect_later(struct peer *peer)
 {
-    uint32_t chance;
-    uint64_t half_ms = peer->wait_ms / 2;
-
-    env_random(peer->peers->env, &chance, sizeof chance);
-    start_timer(peer, half_ms + chance % (half_ms + 1));
-    peer->wait_ms = 2 * peer->wait_ms;
-    if (peer->wait_ms > PEERS_RECONNECT_MAX_MS) {
-        peer->wait_ms = PEERS_RECONNECT_MAX_MS;
-    }
+    start_timer(peer, backoff_jitter(peer->peers->env, peer->wait_ms));
+    peer->wait_ms = backoff_exact(peer->wait_ms, PEERS_RECONNECT_MAX_MS, 1);
 }
 
 static void connect_now(struct peer *peer)

@@ -18,6 +18,7 @@
 #include <inttypes.h>
 
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/trace.h"
 #include "log/proof.h"
@@ -28,7 +29,7 @@ enum {
     PACE_MS = 20,         /* Between two pieces: it is no matter of haste. */
     NOBODY_MS = 200,      /* Nobody could be asked. */
     REFUSED_MIN_MS = 500, /* Nobody has more: at first; doubles up to ... */
-    REFUSED_MAX_MS = 5000,
+    REFUSED_MAX_MS = 8000,
     FULL_MS = 10000,  /* No space to store it. */
     REPAIR_ROUNDS = 2 /* Of asking everybody for damaged entries, in one pass of the scrub. */
 };
@@ -291,17 +292,13 @@ static void end_repair(struct replica *replica, enum err result)
 static void end_round(struct replica *replica)
 {
     struct history_fetch *fetch = &replica->history;
-    uint64_t pause_ms = REFUSED_MIN_MS;
 
     fetch->rounds++;
     if (fetch->is_repairing && fetch->rounds >= REPAIR_ROUNDS) {
         end_repair(replica, ERR_GONE);
         return;
     }
-    for (uint32_t i = 1; i < fetch->rounds && pause_ms < REFUSED_MAX_MS; i++) {
-        pause_ms *= 2;
-    }
-    rest(replica, pause_ms);
+    rest(replica, backoff_exact(REFUSED_MIN_MS, REFUSED_MAX_MS, fetch->rounds - 1));
 }
 
 /* A repair may also use the server's other source. A server that merely lacks history does not: it

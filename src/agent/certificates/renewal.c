@@ -6,6 +6,7 @@
 
 #include "api/client/reflector.h"
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/base64.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -150,8 +151,8 @@ static enum err take(struct renewal *renewal, struct bytes encoded, struct error
     err = buffer_append(&renewal->trusted, text.base, text.size);
     renewal->is_confirmed = true;
     renewal->is_outdated = false;
-    if (!is_current(renewal) && renewal->again_ms < CHECK_MAX_MS) {
-        renewal->again_ms *= 2;
+    if (!is_current(renewal)) {
+        renewal->again_ms = backoff_exact(renewal->again_ms, CHECK_MAX_MS, 1);
     }
     return err;
 }

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/trace.h"
 #include "base/try.h"
 
@@ -24,10 +25,9 @@ static void retry(struct child_supervisor *supervisor, const char *cause)
     if (env_now_ms(supervisor->env) - supervisor->started_ms > STABLE_MS) {
         supervisor->delay_ms = 0;
     }
-    supervisor->delay_ms = supervisor->delay_ms == 0 ? DELAY_MIN_MS : 2 * supervisor->delay_ms;
-    if (supervisor->delay_ms > CHILD_SUPERVISOR_DELAY_MAX_MS) {
-        supervisor->delay_ms = CHILD_SUPERVISOR_DELAY_MAX_MS;
-    }
+    supervisor->delay_ms = supervisor->delay_ms == 0 ? DELAY_MIN_MS
+                                                     : backoff_exact(supervisor->delay_ms,
+                                                           CHILD_SUPERVISOR_DELAY_MAX_MS, 1);
     env_timer_start(supervisor->start_timer, supervisor->delay_ms, 0);
     (void)snprintf(text, sizeof text, "%s failed and will be started again: %s",
         supervisor->launcher->name, cause);

@@ -12,6 +12,7 @@
 #include "agent/runtime/command_linux.h"
 #include "agent/volumes/csi_call_linux.h"
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "base/utf8.h"
@@ -35,7 +36,7 @@ struct plugin {
     bool is_registered;
     bool is_slow;      /* NodeGetInfo has timed out once, and gets SLOW_CALL_MS. */
     uint64_t retry_ms; /* When to retry a failed registration. */
-    uint32_t delay_ms;
+    uint32_t failures;
     uint64_t order;               /* Sequence number of the registration. */
     uint64_t period_ms, renew_ms; /* Interval and next time of NodeGetInfo. */
     struct csi_driver driver;
@@ -345,10 +346,8 @@ static bool try_register(struct csi_registry *registry, struct plugin *plugin)
         return true;
     }
     trace(TRACE_WARNING, "agent", "%s/%s: %s", registry->directory, plugin->file, error.text);
-    plugin->delay_ms = plugin->delay_ms == 0                 ? RETRY_MIN_MS
-                       : plugin->delay_ms < RETRY_MAX_MS / 2 ? plugin->delay_ms * 2
-                                                             : RETRY_MAX_MS;
-    plugin->retry_ms = command_now_ms() + plugin->delay_ms;
+    plugin->retry_ms =
+        command_now_ms() + backoff_exact(RETRY_MIN_MS, RETRY_MAX_MS, plugin->failures++);
     return false;
 }
 
@@ -401,7 +400,7 @@ bool csi_registry_scan(struct csi_registry *registry)
     has_changed = scan_directory(registry);
     has_changed = drop_unseen(registry) || has_changed;
     for (size_t i = 0; i < registry->count; i++) {
-        if (registry->plugins[i]->delay_ms == 0) {
+        if (registry->plugins[i]->failures == 0) {
             has_changed = try_register(registry, registry->plugins[i]) || has_changed;
         }
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/doc_json.h"
 #include "base/text.h"
@@ -12,7 +13,7 @@
 enum {
     AUTHORIZATION_MAX = 64 << 10,
     PAUSE_FIRST_MS = 50,
-    PAUSE_MAX_MS = 2000,
+    PAUSE_MAX_MS = 3200,
     IDLE_MS = 50000, /* An idle connection is closed before the server does it. */
     STREAM_TIMEOUT_MS = 150000,
     TEXT_MAX = 512,
@@ -116,18 +117,15 @@ static void retry(struct slot *slot, struct api_request *request, enum err err, 
 {
     struct api_client *client = slot->client;
     uint64_t now_ms = env_now_ms(client->env);
-    uint64_t pause_ms = PAUSE_FIRST_MS;
+    uint64_t pause_ms = 0;
 
     if (slot->address == client->address) {
         client->address = (client->address + 1) % client->addresses_count;
     }
     request->failures++;
-    for (size_t i = client->addresses_count; i < request->failures && pause_ms < PAUSE_MAX_MS;
-         i += client->addresses_count) {
-        pause_ms *= 2;
-    }
-    if (request->failures % client->addresses_count != 0) {
-        pause_ms = 0;
+    if (request->failures % client->addresses_count == 0) {
+        pause_ms = backoff_exact(
+            PAUSE_FIRST_MS, PAUSE_MAX_MS, request->failures / client->addresses_count - 1);
     }
     if (now_ms + pause_ms >= request->deadline_ms || request->failures == client->attempts_max) {
         answer_failure(client, request, err, text);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/doc_json.h"
 #include "base/json_slice.h"
 #include "base/text.h"
@@ -63,10 +64,12 @@ static void take_revision(struct list_watch *watch, const struct doc *object)
 
 static void pause_for(struct list_watch *watch, uint64_t at_least_ms)
 {
-    uint64_t delay_ms = watch->pause_ms > at_least_ms ? watch->pause_ms : at_least_ms;
+    uint64_t delay_ms =
+        backoff_next(watch->options.env, &watch->pause_ms, PAUSE_FIRST_MS, PAUSE_MAX_MS);
 
-    watch->pause_ms = watch->pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : watch->pause_ms * 2;
-    env_timer_start(watch->timer, delay_ms, 0);
+    /* The owner of a single list may give up after some attempts, so jitter would hasten that. */
+    delay_ms = watch->options.is_once ? watch->pause_ms : delay_ms;
+    env_timer_start(watch->timer, delay_ms > at_least_ms ? delay_ms : at_least_ms, 0);
 }
 
 /* Whether the same request should be repeated later. A new list would add to the server's load. */
@@ -152,7 +155,7 @@ static enum err take_event(struct list_watch *watch, const struct doc *event)
         return ERR_MALFORMED;
     }
     watch->has_events = true;
-    watch->pause_ms = PAUSE_FIRST_MS;
+    watch->pause_ms = 0;
     if (is_deleted || text_is(type, "ADDED") || text_is(type, "MODIFIED")) {
         err = watch->options.hooks->on_object(
             watch->options.data, is_deleted ? LIST_WATCH_DELETED : LIST_WATCH_CHANGED, object);
@@ -183,7 +186,7 @@ static void on_watch_ended(void *data, const struct api_outcome *outcome)
         watch->progress.current_ms = env_wall_ms(watch->options.env);
     }
     if (has_lasted && watch->options.hooks->on_failed != NULL) {
-        watch->pause_ms = PAUSE_FIRST_MS;
+        watch->pause_ms = 0;
     }
     if (watch->is_gone || outcome->result == ERR_GONE) {
         watch->revision[0] = '\0';
@@ -191,7 +194,7 @@ static void on_watch_ended(void *data, const struct api_outcome *outcome)
     /* The server is back, so the pause that grew during its outage must not delay the list. */
     if (watch->options.hooks->on_failed == NULL &&
         (watch->code == HTTP_GONE || outcome->result == ERR_GONE)) {
-        watch->pause_ms = PAUSE_FIRST_MS;
+        watch->pause_ms = 0;
     }
     if (has_lasted && !watch->is_gone && outcome->result != ERR_TIMEOUT) {
         watch->current_ms = env_wall_ms(watch->options.env);
@@ -339,7 +342,7 @@ static void on_page(void *data, const struct api_outcome *outcome)
     }
     /* If the watch keeps failing, the lists between its attempts must become rarer. */
     if (watch->options.hooks->on_failed == NULL || watch->current_ms == 0) {
-        watch->pause_ms = PAUSE_FIRST_MS;
+        watch->pause_ms = 0;
     }
     watch->is_unpaged = false;
     if (watch->token[0] != '\0' || !watch->options.is_once) {
@@ -404,7 +407,6 @@ enum err list_watch_create(const struct list_watch_options *options, struct list
     watch->options = *options;
     watch->options.page_max = options->page_max != 0 ? options->page_max : LIST_WATCH_PAGE_MAX;
     watch->page_size = watch->options.page_max;
-    watch->pause_ms = PAUSE_FIRST_MS;
     watch->progress.waiting_ms = env_wall_ms(options->env);
     watch->path = strdup(options->path);
     watch->query = strdup(options->query == NULL ? "" : options->query);

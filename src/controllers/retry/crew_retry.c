@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/siphash.h"
 #include "controllers/crew_impl.h"
 
@@ -18,12 +19,7 @@ enum {
 
 uint64_t crew_retry_backoff_ms(uint32_t failures)
 {
-    uint64_t delay = BACKOFF_MIN_MS;
-
-    for (uint32_t i = 1; i < failures && delay < BACKOFF_MAX_MS; i++) {
-        delay *= 2;
-    }
-    return delay < BACKOFF_MAX_MS ? delay : BACKOFF_MAX_MS;
+    return backoff_exact(BACKOFF_MIN_MS, BACKOFF_MAX_MS, failures > 0 ? failures - 1 : 0);
 }
 
 /* A time from 1 to `max_ms` that differs between keys and attempts, but not between runs. */

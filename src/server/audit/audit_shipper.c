@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -88,9 +89,8 @@ static void fail(struct audit_shipper *shipper, const struct error *error)
     }
     shipper->failure = *error;
     shipper->errors++;
-    shipper->pause_ms = shipper->pause_ms == 0 ? PAUSE_MIN_MS : 2 * shipper->pause_ms;
-    shipper->pause_ms = shipper->pause_ms < PAUSE_MAX_MS ? shipper->pause_ms : PAUSE_MAX_MS;
-    shipper->retry_ms = now_ms + shipper->pause_ms;
+    shipper->retry_ms =
+        now_ms + backoff_next(shipper->options.env, &shipper->pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
 }
 
 static void clear_failure(struct audit_shipper *shipper)

@@ -2,6 +2,7 @@
 #include "server/backup/backup_shipper_impl.h"
 
 #include "api/history/timeline.h"
+#include "base/backoff.h"
 #include "base/trace.h"
 
 enum { BACKOFF_FIRST_MS = 1000, BACKOFF_MAX_MS = 5000 };
@@ -38,9 +39,9 @@ bool backup_task_finish(struct backup_shipper *shipper, struct backup_task *task
         trace(TRACE_ERROR, "backup", "the backup failed, will retry: %s", error.text);
     }
     task->failure = error;
-    task->backoff_ms = task->backoff_ms == 0 ? BACKOFF_FIRST_MS : 2 * task->backoff_ms;
-    task->backoff_ms = task->backoff_ms < BACKOFF_MAX_MS ? task->backoff_ms : BACKOFF_MAX_MS;
-    task->next_ms = env_now_ms(shipper->options.env) + task->backoff_ms;
+    task->next_ms =
+        env_now_ms(shipper->options.env) +
+        backoff_next(shipper->options.env, &task->backoff_ms, BACKOFF_FIRST_MS, BACKOFF_MAX_MS);
     return false;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/arena.h"
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/base64.h"
 #include "base/libcurl.h"
 #include "base/map.h"
@@ -332,10 +333,9 @@ static enum err follow_redirects(struct s3 *s3, const struct request *request, s
     return err == ERR_STALE ? ERR_IO : err;
 }
 
-/* Exponential backoff with jitter. */
 static enum err send_request(struct s3 *s3, const struct request *request, struct error *error)
 {
-    uint32_t backoff_ms = BACKOFF_FIRST_MS, jitter;
+    uint64_t backoff_ms = 0;
     struct error failure = {0};
     enum err err = follow_redirects(s3, request, &failure);
 
@@ -343,10 +343,8 @@ static enum err send_request(struct s3 *s3, const struct request *request, struc
         if (is_stopped(s3)) {
             break;
         }
-        env_random(s3->store.env, &jitter, sizeof jitter);
-        (void)s3->lib.curl_multi_poll(
-            s3->timer, NULL, 0, (int)(backoff_ms / 2 + jitter % (backoff_ms / 2)), NULL);
-        backoff_ms = 2 * backoff_ms < BACKOFF_MAX_MS ? 2 * backoff_ms : BACKOFF_MAX_MS;
+        (void)s3->lib.curl_multi_poll(s3->timer, NULL, 0,
+            (int)backoff_next(s3->store.env, &backoff_ms, BACKOFF_FIRST_MS, BACKOFF_MAX_MS), NULL);
         err = follow_redirects(s3, request, &failure);
     }
     return err == ERR_OK

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/pack.h"
 #include "base/trace.h"
 #include "history/replay/snapshots/snapshot_store.h"
@@ -21,7 +22,7 @@ struct snapshot_fetcher {
     uint64_t base;                 /* Only snapshots before this entry are useful. */
     uint32_t turn;                 /* The round-robin position among the peers. */
     char address[ENV_ADDRESS_MAX]; /* The current peer. */
-    unsigned rest, pause;          /* Ticks until the next check, and the current backoff. */
+    uint64_t rest, pause;          /* Ticks until the next check, and the current backoff. */
     struct client *client;         /* NULL between downloads. */
     struct client_request request;
     struct buffer arguments;
@@ -202,8 +203,7 @@ static void on_timer(void *data)
         fetcher->rest--;
     } else if (fetcher->options.find_other(
                    fetcher->options.data, fetcher->turn, fetcher->address)) {
-        fetcher->rest = fetcher->pause;
-        fetcher->pause = fetcher->pause < REST_TICKS_MAX ? 2 * fetcher->pause + 1 : REST_TICKS_MAX;
+        fetcher->rest = backoff_next(fetcher->options.env, &fetcher->pause, 1, REST_TICKS_MAX) - 1;
         fetcher->checking = (struct past_job){
             .name = "snapshot-fetch", .run = check_history, .on_done = on_checked};
         fetcher->is_busy =

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/pack.h"
 #include "base/trace.h"
 
@@ -134,8 +135,7 @@ static void on_timer(void *data)
         }
     }
     fetcher->position = 0;
-    fetcher->rest = fetcher->pause;
-    fetcher->pause = fetcher->pause < REST_TICKS_MAX / 4 ? 4 * fetcher->pause + 2 : REST_TICKS_MAX;
+    fetcher->rest = backoff_next(fetcher->env, &fetcher->pause, 1, REST_TICKS_MAX) - 1;
 }
 
 enum err prover_fetcher_open(struct prover_fetcher *fetcher)

@@ -28,7 +28,7 @@ struct prover_fetcher {
     const uint8_t *cluster_id;
 
     struct env_timer *timer; /* NULL unless it is open. */
-    unsigned rest, pause;    /* Ticks until the next round, and the current backoff. */
+    uint64_t rest, pause;    /* Ticks until the next round, and the current backoff. */
     uint32_t position;       /* Of the next member in this round. */
     struct client *client;
     struct client_request request;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
@@ -72,9 +73,8 @@ static void finish_attempt(
         keeper->next_ms = keeper->pause_ms = 0;
         return;
     }
-    keeper->pause_ms = keeper->pause_ms == 0 ? PAUSE_MIN_MS : 2 * keeper->pause_ms;
-    keeper->pause_ms = keeper->pause_ms < PAUSE_MAX_MS ? keeper->pause_ms : PAUSE_MAX_MS;
-    keeper->next_ms = now_ms + keeper->pause_ms;
+    keeper->next_ms =
+        now_ms + backoff_next(keeper->options.env, &keeper->pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
 }
 
 static void fail_attempt(struct witness_keeper *keeper, enum err err, const char *text)

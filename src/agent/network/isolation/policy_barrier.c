@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/list.h"
 #include "base/text.h"
@@ -82,9 +83,8 @@ static enum err on_listed(void *data)
     const struct policy_barrier_options *options = &pending->barrier->options;
 
     if (pending->is_behind || has_deleted_policy(pending)) {
-        env_timer_start(pending->timer, pending->retry_ms, 0);
-        pending->retry_ms =
-            2 * pending->retry_ms < RETRY_MAX_MS ? 2 * pending->retry_ms : RETRY_MAX_MS;
+        env_timer_start(pending->timer,
+            backoff_next(options->env, &pending->retry_ms, RETRY_FIRST_MS, RETRY_MAX_MS), 0);
         return ERR_OK;
     }
     pending->passed = pending->covered;
@@ -179,7 +179,6 @@ uint64_t policy_barrier_request(struct policy_barrier *barrier, struct bytes nam
         CHECK(pending != NULL);
         pending->barrier = barrier;
         pending->passed = barrier->requests;
-        pending->retry_ms = RETRY_FIRST_MS;
         memcpy(pending->namespace, namespace.base, namespace.size);
         err = env_timer_create(barrier->options.env, on_timer_expired, pending, &pending->timer);
         CHECK(err == ERR_OK);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volumes/csi/volume_life.h"
 
+#include "base/backoff.h"
 #include "base/check.h"
 
 #define TO(phase) (1u << VOLUME_##phase)
@@ -30,15 +31,11 @@ static void move(struct volume_life *life, enum volume_phase phase)
 
 static void back_off(const struct step *step, struct volume_backoff *backoff)
 {
-    uint64_t delay_ms = VOLUME_RETRY_FIRST_MS;
     bool is_unsent = step->input->outcome == CSI_OUTCOME_NOT_SENT && backoff == &step->life->retry;
     uint64_t max_ms = is_unsent ? VOLUME_RETRY_UNSENT_MAX_MS : VOLUME_RETRY_MAX_MS;
 
-    for (uint32_t i = 0; i < backoff->failures && delay_ms < max_ms; i++) {
-        delay_ms *= 2;
-    }
-    backoff->failures++;
-    backoff->not_before_ms = step->input->now_ms + (delay_ms < max_ms ? delay_ms : max_ms);
+    backoff->not_before_ms =
+        step->input->now_ms + backoff_exact(VOLUME_RETRY_FIRST_MS, max_ms, backoff->failures++);
 }
 
 /* Whether the back-off is over. If not, ask to be woken then. */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
@@ -64,7 +65,7 @@ static enum err commit_entry(struct rollback *rollback, const struct doc *reques
             word_wrap_format(stderr, "Still blocked: %.*s", TEXT_OF(reason));
             return error_set(&rollback->error, ERR_TIMEOUT, "the next entry was not committed");
         }
-        pause_ms = 2 * pause_ms < POLL_MS_MAX ? 2 * pause_ms : POLL_MS_MAX;
+        pause_ms = (unsigned)backoff_exact(pause_ms, POLL_MS_MAX, 1);
         arena_reset(arena);
     }
 }
