@@ -6,14 +6,47 @@
 #include "agent/network/rule_table.h"
 #include "agent/network/sync_metrics.h"
 #include "base/auto.h"
+#include "base/backoff.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 #define TRANSACTION_MAX (256u << 20)
 #define UDP_ENDS_MAX (16u << 20)
 
-enum { PAUSE_FIRST_MS = 1000, PAUSE_MAX_MS = 30000, IDLE_MS = 2000 };
+enum { PAUSE_FIRST_MS = 1000, PAUSE_MAX_MS = 30000, FAILURES_LASTING = 5, IDLE_MS = 2000 };
+
+/*
+ *   STARTING ──▶ UNKNOWN ──▶ LISTING ◀──▶ IDLE ◀──▶ CHECKING
+ *                                         ▲ ▼ └──▶ DEFINING
+ *                                       WRITING ◀─────┘
+ *
+ * A failure leads to UNKNOWN, in which the kernel's rules are not known. One call of the packet
+ * filter is pending in each phase from LISTING on. DEFINING commits new chains.
+ */
+enum phase { STARTING, UNKNOWN, IDLE, LISTING, DEFINING, WRITING, CHECKING, PHASES };
+
+#define TO(phase) (1u << (phase))
+static const unsigned TRANSITIONS[PHASES] = {
+    [STARTING] = TO(UNKNOWN),
+    [UNKNOWN] = TO(LISTING),
+    [IDLE] = TO(UNKNOWN) | TO(LISTING) | TO(DEFINING) | TO(WRITING) | TO(CHECKING),
+    [LISTING] = TO(UNKNOWN) | TO(IDLE),
+    [DEFINING] = TO(UNKNOWN) | TO(WRITING),
+    [WRITING] = TO(UNKNOWN) | TO(IDLE),
+    [CHECKING] = TO(UNKNOWN) | TO(IDLE),
+};
+
+/* The kernel's table, once the pending transaction is committed. */
+enum contents {
+    CONTENTS_UNNEEDED, /* An IPv6 table that is missing. It is created with its first rule. */
+    CONTENTS_FOREIGN,  /* Missing, damaged or another version's. */
+    CONTENTS_PARTIAL,  /* More transactions are needed to finish the new table. */
+    CONTENTS_COMPLETE
+};
+
+enum repair { REPAIR_NONE, REPAIR_LIST, REPAIR_REWRITE };
 
 struct table_sync {
     struct table_sync_options options;
@@ -22,36 +55,49 @@ struct table_sync {
     struct sync_metrics metrics;
     struct buffer udp_ends;    /* struct udp_end, for the next conntrack cleanup. */
     struct buffer transaction; /* Waits here until its new chains are committed. */
-    uint64_t pause_ms;
-    uint64_t check_ms; /* When to check that the table exists. */
-    int parts_due;
-    bool is_busy;    /* A packet filter call is pending. */
-    bool is_known;   /* The kernel's contents are known. */
-    bool is_foreign; /* The table is missing, or another version's. */
-    bool is_missing;
-    /* The new table is only partly written; more transactions are needed to finish it. */
-    bool is_incomplete;
-    /* Set by table_sync_repair(). is_doubted: list the table again. is_damaged: also rewrite it. */
-    bool is_doubted, is_damaged;
-    bool must_rewrite; /* Replace the table regardless of the listing. */
+    enum phase phase;
+    enum contents contents;
+    enum repair repair; /* Requested since the last listing began. */
+    bool must_rewrite;  /* Replace the table regardless of the listing. */
     bool has_guard;
+    int parts_due;
+    uint64_t failures; /* In a row. */
+    uint64_t check_ms; /* When to check that the table exists. */
     uint64_t written_ms;
     /* Of the desired rules, the pending transaction and the kernel; 0 if not known. */
     uint64_t version, version_sent, version_committed;
     struct error failure;
 };
 
+static void move(struct table_sync *keeper, enum phase phase)
+{
+    CHECK((TRANSITIONS[keeper->phase] & TO(phase)) != 0);
+    keeper->phase = phase;
+}
+
+static bool is_busy(const struct table_sync *keeper)
+{
+    return keeper->phase >= LISTING;
+}
+
+static bool is_ours(const struct table_sync *keeper)
+{
+    return keeper->contents >= CONTENTS_PARTIAL;
+}
+
 static void step(void *data);
 
 static void fail(struct table_sync *keeper, const char *text)
 {
-    trace(TRACE_WARNING, "balancer", "%s; retrying in %u ms", text, (unsigned)keeper->pause_ms);
+    uint64_t pause_ms = backoff_jitter(
+        keeper->options.env, backoff_exact(PAUSE_FIRST_MS, PAUSE_MAX_MS, keeper->failures++));
+
+    trace(TRACE_WARNING, "balancer", "%s; retrying in %u ms", text, (unsigned)pause_ms);
     (void)error_set(&keeper->failure, ERR_IO, "%s", text);
     keeper->metrics.failures++;
-    keeper->is_known = false;
+    move(keeper, UNKNOWN);
     /* Retry at once if another program changed the table, which probably caused the failure. */
-    env_timer_start(keeper->timer, keeper->is_doubted ? 0 : keeper->pause_ms, 0);
-    keeper->pause_ms = keeper->pause_ms * 2 > PAUSE_MAX_MS ? PAUSE_MAX_MS : keeper->pause_ms * 2;
+    env_timer_start(keeper->timer, keeper->repair != REPAIR_NONE ? 0 : pause_ms, 0);
 }
 
 /* -- Listing ----------------------------------------------------------------------------------- */
@@ -64,33 +110,35 @@ static enum err learn(void *data, const struct rule *rule)
 static void on_listed(void *data, const struct error *error, struct bytes listing)
 {
     struct table_sync *keeper = data;
-    bool is_ours = false;
+    const bool is_needed =
+        keeper->options.table.family->size == IP_V4_SIZE || listing.size > 0 || keeper->has_guard;
+    bool is_complete = false;
     enum err err = error->code;
 
-    keeper->is_busy = false;
+    CHECK(keeper->phase == LISTING);
     rule_table_unlearn(&keeper->table);
     if (err == ERR_OK && !keeper->must_rewrite) {
         err = service_rules_read_table(
-            &keeper->options.table, listing, learn, &keeper->table, &is_ours);
+            &keeper->options.table, listing, learn, &keeper->table, &is_complete);
     }
     if (err != ERR_OK) {
         fail(keeper, error->code == ERR_OK ? err_text(err) : error->text);
         return;
     }
-    keeper->is_known = true;
+    move(keeper, IDLE);
     keeper->check_ms = env_now_ms(keeper->options.env) + TABLE_SYNC_CHECK_MS;
-    keeper->is_foreign = !is_ours;
-    keeper->is_incomplete = false;
-    keeper->is_missing = listing.size == 0 && !keeper->has_guard;
+    keeper->contents = is_complete ? CONTENTS_COMPLETE
+                       : is_needed ? CONTENTS_FOREIGN
+                                   : CONTENTS_UNNEEDED;
     step(keeper);
 }
 
 static void list_table(struct table_sync *keeper)
 {
-    keeper->must_rewrite = keeper->must_rewrite || keeper->is_damaged;
-    keeper->is_doubted = keeper->is_damaged = false;
+    keeper->must_rewrite |= keeper->repair == REPAIR_REWRITE;
+    keeper->repair = REPAIR_NONE;
     keeper->version_committed = 0;
-    keeper->is_busy = true;
+    move(keeper, LISTING);
     keeper->options.filter->ops->list(
         keeper->options.filter, keeper->options.table.family->table, on_listed, keeper);
 }
@@ -102,18 +150,17 @@ static void on_written(void *data, const struct error *error, struct bytes listi
     struct table_sync *keeper = data;
 
     (void)listing;
-    keeper->is_busy = false;
     if (error->code != ERR_OK) {
         fail(keeper, error->text);
         return;
     }
+    CHECK(keeper->phase == WRITING);
+    move(keeper, IDLE);
     sync_metrics_commit(&keeper->metrics, keeper->options.env);
     keeper->must_rewrite = false;
     keeper->version_committed = keeper->version_sent;
     keeper->written_ms = env_now_ms(keeper->options.env);
-    keeper->is_foreign = false;
-    keeper->is_missing = false;
-    keeper->pause_ms = PAUSE_FIRST_MS;
+    keeper->failures = 0;
     step(keeper);
 }
 
@@ -121,6 +168,7 @@ static void send_transaction(struct table_sync *keeper)
 {
     struct packet_filter *filter = keeper->options.filter;
 
+    move(keeper, WRITING);
     filter->ops->ask(filter, &keeper->transaction, on_written, keeper);
 }
 
@@ -141,31 +189,22 @@ static void on_defined(void *data, const struct error *error, struct bytes listi
 static enum err build_transaction(struct table_sync *keeper, struct buffer *definitions)
 {
     struct buffer *text = &keeper->transaction;
-    enum err err;
+    const bool is_new = !is_ours(keeper);
 
     buffer_deinit(text);
     buffer_init(text, TRANSACTION_MAX);
-    if (keeper->is_foreign) {
-        keeper->is_incomplete = true;
-        err = service_rules_write_table(&keeper->options.table, text);
-        if (err != ERR_OK) {
-            return err;
-        }
+    if (is_new) {
+        keeper->contents = CONTENTS_PARTIAL;
+        TRY(service_rules_write_table(&keeper->options.table, text));
     }
-    err = rule_table_write(&keeper->table, keeper->options.table.family->table,
-        keeper->is_foreign ? text : definitions, text);
-    if (err != ERR_OK) {
-        return err;
+    TRY(rule_table_write(
+        &keeper->table, keeper->options.table.family->table, is_new ? text : definitions, text));
+    if (keeper->contents == CONTENTS_PARTIAL && keeper->table.due_count == 0) {
+        keeper->contents = CONTENTS_COMPLETE;
+        TRY(service_rules_write_completion(&keeper->options.table, text));
     }
-    if (keeper->is_incomplete && keeper->table.due_count == 0) {
-        keeper->is_incomplete = false;
-        err = service_rules_write_completion(&keeper->options.table, text);
-        if (err != ERR_OK) {
-            return err;
-        }
-    }
-    err = buffer_append(text, "", 1);
-    return err == ERR_OK && definitions->size > 0 ? buffer_append(definitions, "", 1) : err;
+    TRY(buffer_append(text, "", 1));
+    return definitions->size > 0 ? buffer_append(definitions, "", 1) : ERR_OK;
 }
 
 static void write_difference(struct table_sync *keeper)
@@ -180,8 +219,8 @@ static void write_difference(struct table_sync *keeper)
     sync_metrics_begin(&keeper->metrics, keeper->options.env);
     keeper->version_sent =
         keeper->table.due_count == 0 ? keeper->version : keeper->version_committed;
-    keeper->is_busy = true;
     if (definitions.size > 0) {
+        move(keeper, DEFINING);
         keeper->options.filter->ops->ask(keeper->options.filter, &definitions, on_defined, keeper);
     } else {
         send_transaction(keeper);
@@ -195,12 +234,11 @@ static void on_checked(void *data, const struct error *error, struct bytes listi
     struct table_sync *keeper = data;
 
     (void)listing;
-    keeper->is_busy = false;
     if (error->code != ERR_OK) {
         trace(TRACE_WARNING, "balancer",
             "the nftables rules were removed by another process: recreating them");
-        keeper->is_known = false;
     }
+    move(keeper, error->code == ERR_OK ? IDLE : UNKNOWN);
     step(keeper);
 }
 
@@ -209,15 +247,15 @@ static void check_later(struct table_sync *keeper)
     struct packet_filter *filter = keeper->options.filter;
     uint64_t now_ms = env_now_ms(keeper->options.env);
 
-    if (keeper->is_foreign) {
-        return; /* The table does not exist and is not needed. */
+    if (keeper->contents == CONTENTS_UNNEEDED) {
+        return;
     }
     if (now_ms < keeper->check_ms) {
         env_timer_start(keeper->timer, keeper->check_ms - now_ms, 0);
         return;
     }
     keeper->check_ms = now_ms + TABLE_SYNC_CHECK_MS;
-    keeper->is_busy = true;
+    move(keeper, CHECKING);
     filter->ops->check(filter, keeper->options.table.family->table, on_checked, keeper);
 }
 
@@ -228,8 +266,8 @@ static void set_guard(struct table_sync *keeper)
     const struct service_rules_table *table = &keeper->options.table;
     struct packet_filter *filter = keeper->options.filter;
 
-    if (keeper->options.is_guarded && !keeper->has_guard && keeper->is_known &&
-        !keeper->is_foreign && filter->ops->guard != NULL) {
+    if (keeper->options.is_guarded && !keeper->has_guard && keeper->phase == IDLE &&
+        is_ours(keeper) && filter->ops->guard != NULL) {
         keeper->has_guard = true;
         filter->ops->guard(filter, table->family->size == IP_V6_SIZE, table->bridge);
     }
@@ -239,26 +277,26 @@ static void step(void *data)
 {
     struct table_sync *keeper = data;
 
-    if (keeper->parts_due > 0 || keeper->is_busy) {
+    if (keeper->phase == STARTING || is_busy(keeper)) {
         return;
     }
     set_guard(keeper);
     if (table_sync_is_settled(keeper)) {
         sync_metrics_settle(&keeper->metrics, keeper->options.env);
         keeper->version_committed = keeper->version;
-        keeper->pause_ms = PAUSE_FIRST_MS;
+        keeper->failures = 0;
     }
     if (keeper->options.on_progress != NULL) {
         keeper->options.on_progress(keeper->options.data);
     }
-    if (!keeper->is_known || keeper->is_doubted) {
+    if (keeper->phase == UNKNOWN || keeper->repair != REPAIR_NONE) {
         list_table(keeper);
     } else if (!table_sync_is_settled(keeper)) {
         write_difference(keeper);
-    } else if (keeper->udp_ends.size > 0) {
-        keeper->options.filter->ops->forget(keeper->options.filter, &keeper->udp_ends);
-        check_later(keeper);
     } else {
+        if (keeper->udp_ends.size > 0) {
+            keeper->options.filter->ops->forget(keeper->options.filter, &keeper->udp_ends);
+        }
         check_later(keeper);
     }
 }
@@ -271,13 +309,13 @@ enum err table_sync_create(const struct table_sync_options *options, struct tabl
     uint8_t seed[SIPHASH_KEY_SIZE];
     enum err err;
 
+    CHECK(options->parts > 0);
     if (keeper == NULL) {
         return ERR_NO_MEMORY;
     }
     keeper->options = *options;
     keeper->parts_due = options->parts;
     keeper->version = 1;
-    keeper->pause_ms = PAUSE_FIRST_MS;
     buffer_init(&keeper->udp_ends, UDP_ENDS_MAX);
     env_random(options->env, seed, sizeof seed);
     rule_table_init(&keeper->table, seed);
@@ -308,7 +346,7 @@ void table_sync_destroy(struct table_sync **pointer)
 /* Schedule step(), except during a transaction or a back-off, which both end by calling it. */
 static void wake(struct table_sync *keeper)
 {
-    if (keeper->parts_due == 0 && !keeper->is_busy && keeper->pause_ms == PAUSE_FIRST_MS) {
+    if (keeper->phase != STARTING && !is_busy(keeper) && keeper->failures == 0) {
         env_timer_start(keeper->timer, 0, 0);
     }
 }
@@ -336,28 +374,27 @@ struct buffer *table_sync_udp_ends(struct table_sync *keeper)
 void table_sync_begin(struct table_sync *keeper)
 {
     CHECK(keeper->parts_due > 0);
-    keeper->parts_due--;
+    if (--keeper->parts_due == 0) {
+        move(keeper, UNKNOWN);
+    }
     wake(keeper);
 }
 
 void table_sync_repair(struct table_sync *keeper, bool is_certain)
 {
     bool is_idle =
-        !keeper->is_busy && env_now_ms(keeper->options.env) >= keeper->written_ms + IDLE_MS;
+        !is_busy(keeper) && env_now_ms(keeper->options.env) >= keeper->written_ms + IDLE_MS;
 
-    keeper->is_doubted = true;
-    keeper->is_damaged = keeper->is_damaged || is_certain || is_idle;
-    keeper->pause_ms = PAUSE_FIRST_MS;
+    keeper->repair =
+        keeper->repair == REPAIR_REWRITE || is_certain || is_idle ? REPAIR_REWRITE : REPAIR_LIST;
+    keeper->failures = 0;
     wake(keeper);
 }
 
 bool table_sync_is_settled(const struct table_sync *keeper)
 {
-    bool is_needed = keeper->options.table.family->size == IP_V4_SIZE || !keeper->is_missing;
-
-    return keeper->parts_due == 0 && keeper->is_known && !keeper->is_busy &&
-           !(keeper->is_foreign && is_needed) && !keeper->is_incomplete &&
-           keeper->table.due_count == 0;
+    return keeper->phase == IDLE && keeper->table.due_count == 0 &&
+           (keeper->contents == CONTENTS_COMPLETE || keeper->contents == CONTENTS_UNNEEDED);
 }
 
 uint64_t table_sync_version(const struct table_sync *keeper)
@@ -367,17 +404,19 @@ uint64_t table_sync_version(const struct table_sync *keeper)
 
 bool table_sync_has_committed(const struct table_sync *keeper, uint64_t version)
 {
-    return keeper->is_known && !keeper->is_doubted && keeper->version_committed >= version;
+    CHECK(version <= keeper->version);
+    return keeper->phase >= IDLE && keeper->repair == REPAIR_NONE &&
+           keeper->version_committed >= version;
 }
 
 const char *table_sync_failure(const struct table_sync *keeper)
 {
-    return keeper->pause_ms == PAUSE_FIRST_MS ? NULL : keeper->failure.text;
+    return keeper->failures == 0 ? NULL : keeper->failure.text;
 }
 
 bool table_sync_is_failing(const struct table_sync *keeper)
 {
-    return keeper->pause_ms == PAUSE_MAX_MS;
+    return keeper->failures >= FAILURES_LASTING;
 }
 
 const struct sync_metrics *table_sync_metrics(const struct table_sync *keeper)

@@ -5,6 +5,7 @@
 
 #include "agent/network/rule_table.h"
 #include "agent/network/service_rules.h"
+#include "base/auto.h"
 #include "base/env_sim.h"
 #include "base/text.h"
 #include "support/filter_paper.h"
@@ -252,4 +253,164 @@ TEST(a_removed_table_is_recreated)
     paper->filter.ops->destroy(&paper->filter);
     table_sync_destroy(&keeper);
     env_sim_destroy(&sim);
+}
+
+/* A packet filter that answers only when the test says so. */
+static struct {
+    packet_filter_answered_fn on_answered; /* NULL unless a call is pending. */
+    void *data;
+    bool is_listing;
+    unsigned listings, rewrites;
+} held;
+
+static void hold(packet_filter_answered_fn on_answered, void *data, bool is_listing)
+{
+    assert_null(held.on_answered);
+    held.on_answered = on_answered;
+    held.data = data;
+    held.is_listing = is_listing;
+}
+
+static void hold_transaction(struct packet_filter *filter, struct buffer *text,
+    packet_filter_answered_fn on_answered, void *data)
+{
+    (void)filter;
+    held.rewrites += strstr((const char *)text->base, "map services {") != NULL;
+    hold(on_answered, data, false);
+}
+
+static void hold_list(struct packet_filter *filter, const char *table,
+    packet_filter_answered_fn on_answered, void *data)
+{
+    (void)filter, (void)table;
+    held.listings++;
+    hold(on_answered, data, true);
+}
+
+static void hold_check(struct packet_filter *filter, const char *table,
+    packet_filter_answered_fn on_answered, void *data)
+{
+    (void)filter, (void)table;
+    hold(on_answered, data, false);
+}
+
+struct held_rig {
+    struct rig rig;
+    struct env_sim *sim;
+    struct buffer listing; /* Of a complete table without rules. */
+};
+
+static void held_rig_init(struct held_rig *held_rig)
+{
+    static const struct packet_filter_ops ops = {
+        .ask = hold_transaction, .list = hold_list, .check = hold_check};
+    static struct packet_filter filter = {&ops};
+    struct table_sync_options options = {
+        .filter = &filter, .table = {service_rules_families, "reckon0"}, .parts = 1};
+
+    memset(&held, 0, sizeof held);
+    arena_init(&held_rig->rig.arena, 1 << 20);
+    buffer_init(&held_rig->listing, 1 << 16);
+    assert_int_equal(service_rules_write_completion(&options.table, &held_rig->listing), ERR_OK);
+    assert_int_equal(env_sim_create(1, &held_rig->sim), ERR_OK);
+    options.env = env_sim_host_env(env_sim_host_create(held_rig->sim, "node"));
+    assert_int_equal(table_sync_create(&options, &held_rig->rig.keeper), ERR_OK);
+}
+
+static void held_rig_deinit(struct held_rig *held_rig)
+{
+    table_sync_destroy(&held_rig->rig.keeper);
+    env_sim_destroy(&held_rig->sim);
+    buffer_deinit(&held_rig->listing);
+    arena_deinit(&held_rig->rig.arena);
+}
+
+/* Answer the pending call, if there is one, and let time pass. */
+static void advance(struct held_rig *held_rig, enum err result, uint64_t duration_ms)
+{
+    const packet_filter_answered_fn on_answered = held.on_answered;
+
+    held.on_answered = NULL;
+    if (on_answered != NULL) {
+        on_answered(held.data, &(struct error){.code = result, .text = "no"},
+            held.is_listing ? buffer_bytes(&held_rig->listing) : bytes_of(NULL, 0));
+    }
+    env_sim_run_until(held_rig->sim, env_sim_now_ns(held_rig->sim) + duration_ms * ENV_SIM_MS);
+}
+
+enum input { INPUT_CLAIM, INPUT_DOUBT, INPUT_DAMAGE, INPUT_FAILURE, INPUTS };
+
+/* The steps lead through the phases: starting, unknown, listing, defining, writing, idle and
+ * checking. The input arrives after `steps` of them. */
+static void interrupt(int steps, enum input input)
+{
+    AUTO(held_rig_deinit) struct held_rig held_rig = {0};
+    struct table_sync *keeper;
+    unsigned listings;
+    bool has_failed;
+
+    held_rig_init(&held_rig);
+    keeper = held_rig.rig.keeper;
+    claim_chain(&held_rig.rig, "c-0");
+    if (steps > 0) {
+        table_sync_begin(keeper);
+    }
+    for (int i = 1; i < steps; i++) {
+        advance(&held_rig, ERR_OK, i < 5 ? 10 : 2 * TABLE_SYNC_CHECK_MS);
+    }
+    assert_int_equal(held.on_answered != NULL, steps >= 2 && steps != 5);
+    assert_int_equal(table_sync_is_settled(keeper), steps == 5);
+    listings = held.listings;
+    has_failed = input == INPUT_FAILURE && held.on_answered != NULL;
+    if (input == INPUT_CLAIM) {
+        claim_chain(&held_rig.rig, "c-1");
+    } else if (input != INPUT_FAILURE) {
+        table_sync_repair(keeper, input == INPUT_DAMAGE);
+    } else if (has_failed) {
+        advance(&held_rig, ERR_IO, 0);
+    }
+    if (input != INPUT_FAILURE || has_failed) {
+        assert_false(table_sync_has_committed(keeper, table_sync_version(keeper)));
+    }
+    if (steps == 0) {
+        table_sync_begin(keeper);
+    }
+    for (int i = 0; i < 10; i++) {
+        advance(&held_rig, ERR_OK, 1000);
+    }
+    assert_true(table_sync_is_settled(keeper));
+    assert_true(table_sync_has_committed(keeper, table_sync_version(keeper)));
+    assert_null(table_sync_failure(keeper));
+    assert_int_equal(held.listings - listings,
+        steps < 2 || has_failed || input == INPUT_DOUBT || input == INPUT_DAMAGE);
+    /* A doubt counts as damage unless the agent is writing, or has just written. */
+    assert_int_equal(held.rewrites, input == INPUT_DAMAGE || (input == INPUT_DOUBT && steps < 2));
+}
+
+TEST(every_input_in_every_phase_ends_with_the_desired_rules)
+{
+    for (int steps = 0; steps < 7; steps++) {
+        for (enum input input = 0; input < INPUTS; input++) {
+            interrupt(steps, input);
+        }
+    }
+}
+
+TEST(the_fifth_failure_in_a_row_is_lasting)
+{
+    AUTO(held_rig_deinit) struct held_rig held_rig = {0};
+
+    held_rig_init(&held_rig);
+    table_sync_begin(held_rig.rig.keeper);
+    advance(&held_rig, ERR_OK, 10);
+    for (unsigned i = 0; i < 5; i++) {
+        assert_false(table_sync_is_failing(held_rig.rig.keeper));
+        advance(&held_rig, ERR_IO, (500U << i) - 10);
+        assert_null(held.on_answered);
+        advance(&held_rig, ERR_OK, (500U << i) + 20);
+        assert_non_null(held.on_answered);
+    }
+    assert_true(table_sync_is_failing(held_rig.rig.keeper));
+    advance(&held_rig, ERR_OK, 10);
+    assert_false(table_sync_is_failing(held_rig.rig.keeper));
 }
