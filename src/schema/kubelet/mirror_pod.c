@@ -3,6 +3,7 @@
 
 #include "schema/field/field.h"
 #include "schema/location.h"
+#include "schema/pod/pod_references.h"
 
 #define ANNOTATION "kubernetes.io/config.mirror"
 
@@ -16,72 +17,57 @@ bool mirror_pod_is(const struct doc *pod)
     return annotation_of(pod) != NULL;
 }
 
-/* Return the first API resource, such as "secrets", that one of `items` refers to, or NULL. `items`
- * are volumes, the sources of a projected volume, or a container's env or envFrom. */
-static const char *reference_in(const struct doc *items, bool only_credentials)
+/* The first resources that a pod refers to, or NULL. */
+struct references {
+    const char *any, *credential;
+};
+
+static void note(struct references *references, const char *resource)
 {
-    static const struct {
-        const char *path, *resource;
-    } references[] = {{"secret", "secrets"}, {"secretRef", "secrets"},
-        {"valueFrom.secretKeyRef", "secrets"}, {"configMap", "configmaps"},
-        {"configMapRef", "configmaps"}, {"valueFrom.configMapKeyRef", "configmaps"},
-        {"serviceAccountToken", "serviceaccounts"}, {"clusterTrustBundle", "clustertrustbundles"},
-        {"podCertificate", "podcertificates"}, {"persistentVolumeClaim", "persistentvolumeclaims"},
-        {"ephemeral", "persistentvolumeclaims"}, {"csi.nodePublishSecretRef", "secrets"},
-        {"csi", "csidrivers"}, {"glusterfs", "endpoints"}, {"azureFile", "secrets"},
-        {"cephfs.secretRef", "secrets"}, {"cinder.secretRef", "secrets"},
-        {"flexVolume.secretRef", "secrets"}, {"iscsi.secretRef", "secrets"},
-        {"rbd.secretRef", "secrets"}, {"scaleIO.secretRef", "secrets"},
-        {"storageos.secretRef", "secrets"}};
+    const bool is_credential =
+        strcmp(resource, "secrets") == 0 || strcmp(resource, "serviceaccounts") == 0;
 
-    FOR_EACH (item, items) {
-        for (size_t k = 0; k < sizeof references / sizeof references[0]; k++) {
-            const char *resource = references[k].resource;
-
-            if (tree_at(item, references[k].path) != NULL &&
-                (!only_credentials || strcmp(resource, "secrets") == 0 ||
-                    strcmp(resource, "serviceaccounts") == 0)) {
-                return resource;
-            }
-        }
+    references->any = references->any != NULL ? references->any : resource;
+    if (references->credential == NULL && is_credential) {
+        references->credential = resource;
     }
-    return NULL;
 }
 
-static const char *find_reference(const struct doc *pod, bool only_credentials)
+static void on_reference_found(void *data, const struct pod_reference *reference)
 {
-    static const char *const lists[][2] = {{"volumes", "projected.sources"}, {"containers", "env"},
-        {"containers", "envFrom"}, {"initContainers", "env"}, {"initContainers", "envFrom"}};
+    note(data, reference->resource);
+}
+
+static struct references find_references(const struct doc *pod)
+{
     const struct doc *spec = GET(pod, Pod.spec);
-    const char *found = reference_in(GET(spec, PodSpec.volumes), only_credentials);
+    struct references references = {0};
 
     if (GET_TEXT(spec, PodSpec.serviceAccountName).size > 0) {
-        return "serviceaccounts";
+        note(&references, "serviceaccounts");
+    } else if (GET_COUNT(spec, PodSpec.imagePullSecrets) > 0) {
+        note(&references, "secrets");
+    } else if (GET_COUNT(spec, PodSpec.resourceClaims) > 0) {
+        note(&references, "resourceclaims");
     }
-    if (GET_COUNT(spec, PodSpec.imagePullSecrets) > 0) {
-        return "secrets";
+    pod_references_of_volumes(spec, on_reference_found, &references);
+    FOR_EACH (container, GET_LIST(spec, PodSpec.containers)) {
+        pod_references_of_env(container, on_reference_found, &references);
     }
-    if (!only_credentials && GET_COUNT(spec, PodSpec.resourceClaims) > 0) {
-        return "resourceclaims";
+    FOR_EACH (container, GET_LIST(spec, PodSpec.initContainers)) {
+        pod_references_of_env(container, on_reference_found, &references);
     }
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        const struct doc *list = tree_at(spec, lists[i][0]);
-
-        for (uint32_t k = 0; found == NULL && k < tree_count(list); k++) {
-            found = reference_in(tree_at(&list->elements[k], lists[i][1]), only_credentials);
-        }
-    }
-    return found;
+    return references;
 }
 
 const char *mirror_pod_reference(const struct doc *pod)
 {
-    return find_reference(pod, false);
+    return find_references(pod).any;
 }
 
 const char *mirror_pod_credential(const struct doc *pod)
 {
-    return find_reference(pod, true);
+    return find_references(pod).credential;
 }
 
 void mirror_pod_validate(const struct doc *pod, const struct doc *old, struct issues *issues)

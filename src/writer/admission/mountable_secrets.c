@@ -5,6 +5,7 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/places.h"
+#include "schema/pod/pod_references.h"
 #include "state/object_doc.h"
 #include "state/view_resource.h"
 
@@ -48,15 +49,21 @@ static void check_name(struct secret_check *check, const char *use, struct bytes
     }
 }
 
+static void check_reference(void *data, const struct pod_reference *reference)
+{
+    static const char *const uses[POD_USE_OTHER + 1] = {[POD_USE_VARIABLE] = "a variable",
+        [POD_USE_ENV_FROM] = "envFrom",
+        [POD_USE_VOLUME] = "a volume"};
+
+    if (reference->is_secret && uses[reference->use] != NULL) {
+        check_name(data, uses[reference->use], reference->name);
+    }
+}
+
 static void check_containers(struct secret_check *check, const struct doc *containers)
 {
     FOR_EACH (container, containers) {
-        FOR_EACH (variable, GET_LIST(container, Container.env)) {
-            check_name(check, "a variable", GET_TEXT(variable, EnvVar.valueFrom.secretKeyRef.name));
-        }
-        FOR_EACH (source, GET_LIST(container, Container.envFrom)) {
-            check_name(check, "envFrom", GET_TEXT(source, EnvFromSource.secretRef.name));
-        }
+        pod_references_of_env(container, check_reference, check);
     }
 }
 
@@ -74,9 +81,7 @@ struct bytes mountable_secrets_check(
     check.allowed = places_of_member(tree, GET(&account, ServiceAccount.secrets), "name");
     check_containers(&check, ephemeral);
     if (old == NULL) {
-        FOR_EACH (volume, GET_LIST(pod, Pod.spec.volumes)) {
-            check_name(&check, "a volume", GET_TEXT(volume, Volume.secret.secretName));
-        }
+        pod_references_of_volumes(GET(pod, Pod.spec), check_reference, &check);
         check_containers(&check, GET_LIST(pod, Pod.spec.initContainers));
         check_containers(&check, GET_LIST(pod, Pod.spec.containers));
         check.allowed =

@@ -2,18 +2,20 @@
 /* Finds the ConfigMaps and Secrets that a pod's failing container uses. */
 #include "history/incidents/incidents_analysis.h"
 #include "schema/field/field.h"
+#include "schema/pod/pod_references.h"
 
-static void add(struct incident_references *references, struct incident_reference reference,
-    const struct doc *source)
+static void add(void *data, const struct pod_reference *found)
 {
-    const struct doc *items = GET(source, SecretVolumeSource.items);
+    struct incident_references *references = data;
+    const struct bytes part = GET_TEXT(found->mount, VolumeMount.subPath);
+    const struct doc *items = found->items;
+    struct incident_reference reference = {.kind = found->is_secret ? KIND_SECRET : KIND_CONFIG_MAP,
+        .name = found->name,
+        .key = part.size > 0 ? part : found->key,
+        .alias = found->variable,
+        .is_live = found->mount != NULL && part.size == 0,
+        .is_optional = found->is_optional};
 
-    reference.name = HAS(source, SecretVolumeSource.secretName)
-                         ? GET_TEXT(source, SecretVolumeSource.secretName)
-                         : GET_TEXT(source, LocalObjectReference.name);
-    reference.is_optional = GET_BOOL(source, SecretVolumeSource.optional);
-    reference.key =
-        reference.key.size > 0 ? reference.key : GET_TEXT(source, SecretKeySelector.key);
     for (uint32_t i = 0;
          reference.name.size > 0 &&
          references->count < sizeof references->items / sizeof references->items[0] &&
@@ -25,53 +27,10 @@ static void add(struct incident_references *references, struct incident_referenc
     }
 }
 
-static void add_source(
-    struct incident_references *references, const struct doc *source, struct bytes part)
-{
-    struct incident_reference reference = {
-        .kind = KIND_CONFIG_MAP, .key = part, .is_live = part.size == 0};
-
-    add(references, reference, GET(source, Volume.configMap));
-    reference.kind = KIND_SECRET;
-    add(references, reference, GET(source, Volume.secret));
-}
-
-static void add_mount(struct incident_references *references, const struct doc *mount)
-{
-    FOR_EACH (volume, GET_LIST(references->spec, PodSpec.volumes)) {
-        const struct doc *sources = GET(volume, Volume.projected.sources);
-
-        if (!bytes_are_equal(GET_TEXT(volume, Volume.name), GET_TEXT(mount, VolumeMount.name))) {
-            continue;
-        }
-        add_source(references, volume, GET_TEXT(mount, VolumeMount.subPath));
-        FOR_EACH (source, sources) {
-            add_source(references, source, GET_TEXT(mount, VolumeMount.subPath));
-        }
-    }
-}
-
 static void add_container(struct incident_references *references, const struct doc *container)
 {
-    const struct incident_reference map = {.kind = KIND_CONFIG_MAP}, secret = {.kind = KIND_SECRET};
-    const struct doc *single = GET(container, Container.env),
-                     *whole = GET(container, Container.envFrom);
-
-    FOR_EACH (item, single) {
-        struct incident_reference variable = map;
-
-        variable.alias = GET_TEXT(item, EnvVar.name);
-        add(references, variable, GET(item, EnvVar.valueFrom.configMapKeyRef));
-        variable.kind = KIND_SECRET;
-        add(references, variable, GET(item, EnvVar.valueFrom.secretKeyRef));
-    }
-    for (uint32_t i = 0; i < tree_count(whole); i++) {
-        add(references, map, GET(&whole->elements[i], EnvFromSource.configMapRef));
-        add(references, secret, GET(&whole->elements[i], EnvFromSource.secretRef));
-    }
-    FOR_EACH (mount, GET_LIST(container, Container.volumeMounts)) {
-        add_mount(references, mount);
-    }
+    pod_references_of_env(container, add, references);
+    pod_references_of_mounts(references->spec, container, add, references);
 }
 
 /* An init container prepares data for the others, so its references always count. */
@@ -83,7 +42,8 @@ void incidents_find_references(struct incident_references *references)
 
     if (references->report.symptom == SYMPTOM_IMAGE_PULL) {
         FOR_EACH (pull, pulls) {
-            add(references, (struct incident_reference){.kind = KIND_SECRET}, pull);
+            add(references, &(struct pod_reference){.is_secret = true,
+                                .name = GET_TEXT(pull, LocalObjectReference.name)});
         }
         return;
     }

@@ -11,6 +11,7 @@
 #include "history/rollback/scope/rollback_owner.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/pod/pod_references.h"
 #include "state/object_doc.h"
 
 /* The steps of one kind, which are adjacent and sorted by key. */
@@ -135,26 +136,6 @@ static void record_key_reader(
     }
 }
 
-static void record_reader(struct search *search, struct span span, struct bytes name)
-{
-    record_key_reader(search, span, name, bytes_of(NULL, 0));
-}
-
-static void scan_environment(struct search *search, const struct doc *container)
-{
-    FOR_EACH (item, GET_LIST(container, Container.env)) {
-        const struct doc *from = GET(item, EnvVar.valueFrom);
-        record_key_reader(search, search->maps, GET_TEXT(from, EnvVarSource.configMapKeyRef.name),
-            GET_TEXT(from, EnvVarSource.configMapKeyRef.key));
-        record_key_reader(search, search->secrets, GET_TEXT(from, EnvVarSource.secretKeyRef.name),
-            GET_TEXT(from, EnvVarSource.secretKeyRef.key));
-    }
-    FOR_EACH (from, GET_LIST(container, Container.envFrom)) {
-        record_reader(search, search->maps, GET_TEXT(from, EnvFromSource.configMapRef.name));
-        record_reader(search, search->secrets, GET_TEXT(from, EnvFromSource.secretRef.name));
-    }
-}
-
 /* The key that a volume source has at `path`. Empty if it may be any, as for a directory. */
 static struct bytes key_at(const struct doc *items, struct bytes path)
 {
@@ -169,34 +150,17 @@ static struct bytes key_at(const struct doc *items, struct bytes path)
                : path;
 }
 
-static void scan_volume(struct search *search, const struct doc *volume, struct bytes path)
+/* Variables and subPath mounts are not updated after the container has started. */
+static void on_reference_found(void *data, const struct pod_reference *reference)
 {
-    record_key_reader(search, search->maps, GET_TEXT(volume, Volume.configMap.name),
-        key_at(GET(volume, Volume.configMap.items), path));
-    record_key_reader(search, search->secrets, GET_TEXT(volume, Volume.secret.secretName),
-        key_at(GET(volume, Volume.secret.items), path));
-    FOR_EACH (source, GET_LIST(volume, Volume.projected.sources)) {
-        record_key_reader(search, search->maps, GET_TEXT(source, VolumeProjection.configMap.name),
-            key_at(GET(source, VolumeProjection.configMap.items), path));
-        record_key_reader(search, search->secrets, GET_TEXT(source, VolumeProjection.secret.name),
-            key_at(GET(source, VolumeProjection.secret.items), path));
-    }
-}
+    struct search *search = data;
+    const struct bytes path = GET_TEXT(reference->mount, VolumeMount.subPath);
 
-/* A subPath mount is not updated after the container has started. */
-static void scan_subpath_mounts(
-    struct search *search, const struct doc *spec, const struct doc *container)
-{
-    FOR_EACH (mount, GET_LIST(container, Container.volumeMounts)) {
-        if (GET_TEXT(mount, VolumeMount.subPath).size == 0 &&
-            GET_TEXT(mount, VolumeMount.subPathExpr).size == 0) {
-            continue;
-        }
-        FOR_EACH (volume, GET_LIST(spec, PodSpec.volumes)) {
-            if (bytes_are_equal(GET_TEXT(volume, Volume.name), GET_TEXT(mount, VolumeMount.name))) {
-                scan_volume(search, volume, GET_TEXT(mount, VolumeMount.subPath));
-            }
-        }
+    if (reference->mount == NULL || path.size > 0 ||
+        GET_TEXT(reference->mount, VolumeMount.subPathExpr).size > 0) {
+        record_key_reader(search, reference->is_secret ? search->secrets : search->maps,
+            reference->name,
+            reference->mount != NULL ? key_at(reference->items, path) : reference->key);
     }
 }
 
@@ -349,8 +313,8 @@ static enum err scan_pod(struct search *search, const struct object *object)
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         const struct doc *containers = field_get(spec, lists[i]);
         FOR_EACH (container, containers) {
-            scan_environment(search, container);
-            scan_subpath_mounts(search, spec, container);
+            pod_references_of_env(container, on_reference_found, search);
+            pod_references_of_mounts(spec, container, on_reference_found, search);
         }
     }
     return search->needs_restart && search->options->restarts ? restart_owner(search, object)
