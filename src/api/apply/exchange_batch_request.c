@@ -4,11 +4,12 @@
 
 #include "api/audit/exchange_audit.h"
 #include "api/errors/exchange_errors.h"
+#include "base/check.h"
 #include "base/compression.h"
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "history/rollback/execution/rollback_deadline.h"
-#include "schema/builtin.h"
+#include "schema/apply/kind_order.h"
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
 
@@ -45,61 +46,25 @@ static bool decode_body(struct exchange *exchange, struct doc *out_request)
 
 /* -- The order --------------------------------------------------------------------------------- */
 
-enum rank {
-    RANK_CONTAINERS,
-    RANK_RULES, /* Objects that built-in admission reads when it admits others. */
-    /* Token Secrets and pods need ServiceAccounts, and quotas count ServiceAccounts. */
-    RANK_ACCOUNTS,
-    RANK_DATA, /* ConfigMaps and Secrets, which may be policy parameters. */
-    RANK_OTHER,
-    RANK_POLICIES, /* Applied late, because a new webhook's server is not running yet. */
-    RANK_POLICY_BINDINGS,
-    RANKS
-};
-
-static enum rank rank_of(const struct doc *object)
+/* New limits must apply to the other documents. Workloads keep their place in the input. */
+static enum kind_order rank_of(const struct doc *object)
 {
-    const struct schema_kind *kind =
-        schema_kind_typed(GET_TEXT(object, Object.apiVersion), GET_TEXT(object, Object.kind));
+    const enum kind_order order = kind_order_of(
+        schema_kind_typed(GET_TEXT(object, Object.apiVersion), GET_TEXT(object, Object.kind)));
 
-    if (kind == NULL) {
-        return RANK_OTHER;
-    }
-    switch (kind->builtin) {
-    case KIND_CUSTOM_RESOURCE_DEFINITION:
-    case KIND_NAMESPACE:
-        return RANK_CONTAINERS;
-    case KIND_CLUSTER_ROLE:
-    case KIND_INGRESS_CLASS:
-    case KIND_LIMIT_RANGE:
-    case KIND_PRIORITY_CLASS:
-    case KIND_RESOURCE_QUOTA:
-    case KIND_ROLE:
-    case KIND_RUNTIME_CLASS:
-    case KIND_SERVICE_CIDR:
-    case KIND_STORAGE_CLASS:
-        return RANK_RULES;
-    case KIND_SERVICE_ACCOUNT:
-        return RANK_ACCOUNTS;
-    case KIND_CONFIG_MAP:
-    case KIND_SECRET:
-        return RANK_DATA;
-    case KIND_MUTATING_ADMISSION_POLICY_BINDING:
-    case KIND_VALIDATING_ADMISSION_POLICY_BINDING:
-        return RANK_POLICY_BINDINGS;
-    default:
-        return strcmp(kind->group, ADMISSION_GROUP) == 0 ? RANK_POLICIES : RANK_OTHER;
-    }
+    return order == KIND_ORDER_LIMITS      ? KIND_ORDER_CLASSES
+           : order == KIND_ORDER_WORKLOADS ? KIND_ORDER_OTHER
+                                           : order;
 }
 
 static void order_documents(struct exchange_batch *batch)
 {
     uint32_t count = 0;
 
-    for (enum rank rank = 0; rank < RANKS; rank++) {
+    for (enum kind_order rank = 0; rank < KIND_ORDERS; rank++) {
         /* Prune at this point: all kinds are known, and pruned objects free their quota and ports
          * for new ones. */
-        if (rank == RANK_ACCOUNTS) {
+        if (rank == KIND_ORDER_ACCOUNTS) {
             batch->pruning_index = count;
         }
         for (uint32_t i = 0; i < batch->count; i++) {
@@ -108,6 +73,7 @@ static void order_documents(struct exchange_batch *batch)
             }
         }
     }
+    CHECK(count == batch->count);
 }
 
 /* -- Request fields ---------------------------------------------------------------------------- */

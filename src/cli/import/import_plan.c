@@ -8,6 +8,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "history/replay/authors/authorship.h"
+#include "schema/apply/kind_order.h"
 #include "schema/history/history_field.h"
 #include "writer/import/import_writing.h"
 
@@ -276,27 +277,32 @@ static void retain(struct import_plan *plan, struct import_item *volume)
 
 /* -- The order --------------------------------------------------------------------------------- */
 
+/* The server must know definitions and address ranges before the rest is sent. Autoscalers and
+ * APIServices need their workloads. */
 static unsigned phase_of(const struct import_item *item)
 {
+    static const unsigned phases[KIND_ORDERS] = {[KIND_ORDER_SCOPES] = 1,
+        [KIND_ORDER_ACCOUNTS] = 2,
+        [KIND_ORDER_CLASSES] = 3,
+        [KIND_ORDER_CONFIG] = 3,
+        [KIND_ORDER_OTHER] = 3,
+        [KIND_ORDER_WORKLOADS] = 4,
+        [KIND_ORDER_LIMITS] = 5,
+        [KIND_ORDER_POLICIES] = 6,
+        [KIND_ORDER_BINDINGS] = 6};
+
     switch (item->builtin) {
     case KIND_CUSTOM_RESOURCE_DEFINITION:
     case KIND_SERVICE_CIDR:
         return 0;
-    case KIND_NAMESPACE:
-        return 1;
-    case KIND_SERVICE_ACCOUNT:
-        return 2;
+    case KIND_CONTROLLER_REVISION:
+        return phases[KIND_ORDER_WORKLOADS];
     case KIND_HORIZONTAL_POD_AUTOSCALER:
-    case KIND_LIMIT_RANGE:
-    case KIND_RESOURCE_QUOTA:
-        return 5;
+        return phases[KIND_ORDER_LIMITS];
     case KIND_API_SERVICE:
-        return 6;
+        return phases[KIND_ORDER_POLICIES];
     default:
-        if (item->kind != NULL && strcmp(item->kind->group, "admissionregistration.k8s.io") == 0) {
-            return 6;
-        }
-        return import_writing_is_workload(item->kind) ? 4 : 3;
+        return phases[kind_order_of(item->kind)];
     }
 }
 

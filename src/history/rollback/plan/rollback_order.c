@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "schema/apply/kind_order.h"
 #include "schema/builtin.h"
 
 enum { CAPACITY_MIN = 16 };
@@ -94,31 +95,19 @@ bool rollback_has_verb(const struct rollback *rollback, enum rollback_verb verb)
 
 bool rollback_is_workload(const struct schema_kind *kind)
 {
-    switch (kind->builtin) {
-    case KIND_CRON_JOB:
-    case KIND_DAEMON_SET:
-    case KIND_DEPLOYMENT:
-    case KIND_JOB:
-    case KIND_POD:
-    case KIND_REPLICA_SET:
-    case KIND_REPLICATION_CONTROLLER:
-    case KIND_STATEFUL_SET:
-        return true;
-    default:
-        return false;
-    }
+    return kind_order_of(kind) == KIND_ORDER_WORKLOADS;
 }
 
 bool rollback_is_admission_rule(const struct schema_kind *kind)
 {
-    return strcmp(kind->group, "admissionregistration.k8s.io") == 0;
+    return kind_order_of(kind) >= KIND_ORDER_POLICIES;
 }
 
 int rollback_rank(const struct schema_kind *kind)
 {
-    return kind->builtin == KIND_NAMESPACE || kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION ? 0
-           : kind->builtin == KIND_SERVICE_ACCOUNT                                             ? 1
-                                                                                               : 2;
+    const enum kind_order order = kind_order_of(kind);
+
+    return order == KIND_ORDER_SCOPES ? 0 : order == KIND_ORDER_ACCOUNTS ? 1 : 2;
 }
 
 static int compare(const void *a, const void *b)

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/map.h"
 #include "base/text.h"
+#include "schema/apply/kind_order.h"
 #include "schema/builtin.h"
 #include "state/object_peek.h"
 #include "state/size_quota.h"
@@ -99,23 +100,18 @@ static enum phase phase_of(const struct rollback_step *step)
     if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
         return step->verb == ROLLBACK_DELETE ? PHASE_DELETIONS : PHASE_REPLACEMENTS;
     }
-    if (rollback_is_admission_rule(step->kind)) {
+    if (kind_order_of(step->kind) >= KIND_ORDER_LIMITS) {
         return PHASE_RULES;
     }
     if (text_is(step->key.group, "rbac.authorization.k8s.io")) {
         return step->verb == ROLLBACK_RESTORE ? PHASE_RULES : PHASE_DATA;
     }
-    switch (step->kind->builtin) {
-    case KIND_NAMESPACE:
-        return PHASE_NAMESPACES;
-    case KIND_LIMIT_RANGE:
-    case KIND_RESOURCE_QUOTA:
-        return PHASE_RULES;
-    default:
-        return step->kind->custom != NULL || rollback_is_workload(step->kind) ? PHASE_WORKLOADS
-               : step->allocates                                              ? PHASE_ALLOCATIONS
-                                                                              : PHASE_DATA;
+    if (step->kind->custom != NULL || rollback_is_workload(step->kind)) {
+        return PHASE_WORKLOADS;
     }
+    return step->kind->builtin == KIND_NAMESPACE ? PHASE_NAMESPACES
+           : step->allocates                     ? PHASE_ALLOCATIONS
+                                                 : PHASE_DATA;
 }
 
 /* -- Steps that stay together ------------------------------------------------------------------ */
