@@ -168,6 +168,9 @@ static void fail_typed(struct exchange *exchange, struct bytes text)
     struct bytes version = object_doc_version(kind, &exchange->arena);
     const char *slash = kind->group[0] == '\0' ? "/" : "";
 
+    if (exchange->stage != NULL) {
+        exchange->stage->violates_schema = true;
+    }
     exchange_fail(
         exchange, failure_make(&exchange->arena, 500, "",
                       "failed to create typed patch object (%.*s/%.*s; %s%.*s, Kind=%s): %.*s",

@@ -74,7 +74,7 @@ static bool judge(
     if (err == ERR_OK) {
         return true;
     }
-    if (err == ERR_INVALID) {
+    if (err == ERR_INVALID || err == ERR_CONFLICT) {
         /* Kubernetes gives no cause for a JSON patch. */
         fail_to_fit(
             exchange, form == MEDIA_BODY_STRATEGIC_PATCH

@@ -3,8 +3,6 @@
 
 #include "schema/tree.h"
 
-#define FAILED_TEST "the test failed"
-
 /* Digits of a place in an array. */
 enum { INDEX_DIGITS_MAX = 9 };
 
@@ -280,7 +278,8 @@ static enum err test(struct patching *patching, struct bytes pointer, const stru
     }
     /* A missing member equals null, as clients of Kubernetes rely on it. */
     if (value == NULL ? expected->type != DOC_NULL : !doc_is_equal(value, expected)) {
-        return refuse(patching, FAILED_TEST, pointer);
+        return error_set(patching->error, ERR_CONFLICT, "the test failed: \"%.*s\"",
+            pointer.size < 200 ? (int)pointer.size : 200, pointer.base);
     }
     return ERR_OK;
 }
@@ -352,14 +351,9 @@ enum err patch_json(const struct doc *target, const struct doc *patch, struct ar
     }
     if (err == ERR_OK) {
         *out_result = patching.root;
-    } else if (err != ERR_INVALID && err != ERR_MALFORMED &&
+    } else if (err != ERR_INVALID && err != ERR_CONFLICT && err != ERR_MALFORMED &&
                patching.moves <= PATCH_JSON_MOVES_MAX) {
         return error_set(error, err, "%s", err_text(err));
     }
     return err;
-}
-
-bool patch_json_is_failed_test(const struct error *error)
-{
-    return strncmp(error->text, FAILED_TEST, strlen(FAILED_TEST)) == 0;
 }

@@ -17,12 +17,10 @@
 #define PATCH_JSON_MOVES_MAX (1 << 27)
 
 /* Apply `patch` to `target`, neither of which changes. ERR_MALFORMED where it is no patch,
- * ERR_INVALID where an operation does not apply (a missing place, a failed test), ERR_TOO_BIG for
- * too many operations or too much memory, ERR_TOO_DEEP, ERR_NO_MEMORY. `error` may be NULL. */
+ * ERR_INVALID where an operation does not apply (a missing place), ERR_CONFLICT for a failed test,
+ * ERR_TOO_BIG for too many operations or too much memory, ERR_TOO_DEEP, ERR_NO_MEMORY. `error` may
+ * be NULL. */
 MUST_USE enum err patch_json(const struct doc *target, const struct doc *patch, struct arena *arena,
     struct doc *out_result, struct error *error);
-
-/* Whether patch_json() returned ERR_INVALID because of a `test` operation. */
-bool patch_json_is_failed_test(const struct error *error);
 
 #endif

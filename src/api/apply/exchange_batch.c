@@ -172,6 +172,7 @@ static bool start_document(struct exchange *exchange)
 
     batch->child = batch->ops->create(exchange->shared, &document_sink, exchange);
     CHECK(batch->child != NULL);
+    batch->stage.violates_schema = false;
     if (!exchange_batch_prepare(exchange, current_document(batch), batch->child)) {
         batch->ops->destroy(&batch->child);
         batch->next++;

@@ -379,14 +379,14 @@ static void collect_error(
         exchange_batch_refuse(exchange, document, "InternalError", body);
         return;
     }
+    /* Webhooks and CEL rules can tell that a field is immutable only in their messages. */
     if (document->action.recreates &&
         text_contains(GET_TEXT(&status, Status.message), "immutable")) {
         exchange_batch_omit(exchange, document, "it would be deleted and recreated");
         return;
     }
     /* Only server-side apply refuses unknown fields, and list items with the same key. */
-    if (document->action.is_client_side &&
-        text_begins(GET_TEXT(&status, Status.message), "failed to create typed patch")) {
+    if (document->action.is_client_side && exchange_batch_of(exchange)->stage.violates_schema) {
         exchange_batch_warn(exchange, document, GET_TEXT(&status, Status.message));
         exchange_batch_omit(exchange, document, "it has unknown fields or duplicate list items");
         return;

@@ -24,6 +24,7 @@ struct exchange_stage_mode {
 
 struct exchange_stage {
     struct exchange_stage_mode mode;
+    bool violates_schema; /* The document has unknown fields or duplicate list items. */
     struct exchange *parent;
     struct command_batch commands;
     struct rights roles; /* The roles in commands.view, used to resolve a binding's roleRef. */

@@ -18,6 +18,9 @@
 #define VOLUME_CLAIM_LOCAL "reckon.dev/local"
 #define VOLUME_CLAIM_SELECTED_NODE "volume.kubernetes.io/selected-node"
 
+/* Why a pod is unschedulable, as in Kubernetes. Its condition has no other field for the cause. */
+#define VOLUME_CLAIM_UNBOUND "pod has unbound immediate PersistentVolumeClaims"
+
 enum volume_claim_phase {
     VOLUME_CLAIM_MISSING, /* The claim does not exist. */
     VOLUME_CLAIM_OPEN,    /* Not bound yet. */

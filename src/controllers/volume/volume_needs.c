@@ -144,7 +144,7 @@ static enum err read_open(const struct view *view, struct arena *arena, struct v
     enum err err;
 
     if (!need->claim.is_late) {
-        return refuse(needs, bytes_of_string("pod has unbound immediate PersistentVolumeClaims"));
+        return refuse(needs, bytes_of_string(VOLUME_CLAIM_UNBOUND));
     }
     need->selected = tree_text(annotations, VOLUME_CLAIM_SELECTED_NODE);
     err = read_capacities(view, arena, need);

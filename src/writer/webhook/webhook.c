@@ -376,7 +376,7 @@ static enum err apply_patch(const struct invocation *invocation, struct bytes js
     if (err == ERR_OK) {
         err = admission_chain_replace(invocation->chain, subject, &patched, true, name, &error);
     }
-    if (err == ERR_MALFORMED || err == ERR_INVALID || err == ERR_TOO_DEEP) {
+    if (err == ERR_MALFORMED || err == ERR_INVALID || err == ERR_CONFLICT || err == ERR_TOO_DEEP) {
         return fail_internally(invocation,
             text_format(arena, "cannot apply the patch of admission webhook \"%.*s\": %s",
                 TEXT_OF(name), error.text));

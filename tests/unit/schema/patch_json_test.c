@@ -83,7 +83,6 @@ static void what_does_not_apply_changes_nothing(void **cmocka_state)
         "[{\"op\":\"add\",\"path\":\"/a/5\",\"value\":1}]",
         "[{\"op\":\"add\",\"path\":\"/a/01\",\"value\":1}]",
         "[{\"op\":\"add\",\"path\":\"/a/x\",\"value\":1}]",
-        "[{\"op\":\"test\",\"path\":\"/a/0\",\"value\":2}]",
         "[{\"op\":\"copy\",\"from\":\"/b\",\"path\":\"/c\"}]",
         "[{\"op\":\"move\",\"from\":\"/b\",\"path\":\"/b\"}]",
         "[{\"op\":\"move\",\"from\":\"/a\",\"path\":\"/a/0\"}]",
@@ -93,6 +92,8 @@ static void what_does_not_apply_changes_nothing(void **cmocka_state)
     for (size_t i = 0; i < sizeof operations / sizeof operations[0]; i++) {
         assert_int_equal(patch("{\"a\":[1]}", operations[i], "{}"), ERR_INVALID);
     }
+    assert_int_equal(
+        patch("[1]", "[{\"op\":\"test\",\"path\":\"/0\",\"value\":2}]", "[]"), ERR_CONFLICT);
 }
 
 static void what_is_no_patch_is_refused(void **cmocka_state)

@@ -61,6 +61,7 @@ static enum err resolve(struct image_reader *reader, const char *name, unsigned 
 static enum err search(struct image_reader *reader, const struct manifest *index, unsigned depth)
 {
     struct error failure = {0};
+    bool lacks_platform = true;
 
     (void)error_set(&failure, ERR_UNSUPPORTED, IMAGE_READER_NO_PLATFORM "%s",
         reader->architecture != NULL ? reader->architecture : PLATFORM_ARCHITECTURE);
@@ -73,9 +74,11 @@ static enum err search(struct image_reader *reader, const struct manifest *index
                 continue;
             }
             *reader->error = (struct error){0};
+            reader->lacks_platform = false;
             err = resolve(reader, entry->manifest.digest, depth);
             if (err == ERR_UNSUPPORTED || err == ERR_NOT_FOUND) {
                 failure = *reader->error;
+                lacks_platform = reader->lacks_platform;
             } else if (err != ERR_OK || entry->architecture[0] != '\0' ||
                        image_reader_fits(reader)) {
                 return err;
@@ -83,6 +86,7 @@ static enum err search(struct image_reader *reader, const struct manifest *index
         }
     }
     *reader->error = failure;
+    reader->lacks_platform = lacks_platform;
     return failure.code;
 }
 

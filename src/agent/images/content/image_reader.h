@@ -29,6 +29,7 @@ struct image_reader {
     struct image_config config;
     struct bytes config_text;
     unsigned manifests_read;
+    bool lacks_platform; /* ERR_UNSUPPORTED is for an index without the architecture. */
 };
 
 /* Follow a tag or digest. Fails with ERR_UNSUPPORTED if it names an index without an image for this

@@ -22,7 +22,7 @@ struct lookup {
     struct reference reference;
     struct registry *registry; /* While it is being asked. */
     struct error error;
-    bool is_missing;
+    bool is_missing, lacks_platform;
 };
 
 struct check {
@@ -85,7 +85,9 @@ static void ask_registry(struct check *check, struct lookup *lookup)
     registry_destroy(&lookup->registry);
     lookup->is_missing = err == ERR_NOT_FOUND;
     lookup->error.code = err;
+    lookup->lacks_platform = reader.lacks_platform;
     if (err == ERR_OK && !image_reader_fits(&reader)) {
+        lookup->lacks_platform = true;
         (void)error_set(&lookup->error, ERR_UNSUPPORTED, IMAGE_READER_NO_PLATFORM "%.*s",
             TEXT_OF(lookup->architecture));
     } else if (err == ERR_OK) {
@@ -162,8 +164,7 @@ static bool check_for(struct check *check, const struct doc *item, struct bytes 
 
     if (lookup->is_missing) {
         report(check, item, "MissingImage", lookup->error.text);
-    } else if (GET_COUNT(item, PlanImage.architectures) > 0 &&
-               text_begins(bytes_of_string(lookup->error.text), IMAGE_READER_NO_PLATFORM)) {
+    } else if (GET_COUNT(item, PlanImage.architectures) > 0 && lookup->lacks_platform) {
         report(check, item, "WrongPlatform", lookup->error.text);
     } else if (lookup->error.code != ERR_OK) {
         report(check, item, "ImageNotChecked", lookup->error.text);

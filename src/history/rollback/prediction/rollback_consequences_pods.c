@@ -3,7 +3,9 @@
 #include "history/rollback/prediction/rollback_consequences_impl.h"
 
 #include "base/auto.h"
+#include "base/text_match.h"
 #include "controllers/lookup.h"
+#include "controllers/volume/volume_claim.h"
 #include "history/rollback/execution/rollback_health.h"
 #include "history/rollback/scope/rollback_owner.h"
 #include "schema/builtin.h"
@@ -61,7 +63,7 @@ static enum err examine_unscheduled(
     /* Ignore pods that wait for an unbound claim, because external provisioners are not
      * simulated. */
     if (!TEXT_IS(condition, Condition.reason, "Unschedulable") ||
-        memmem(consequence.why.base, consequence.why.size, "unbound", strlen("unbound")) != NULL) {
+        text_contains(consequence.why, VOLUME_CLAIM_UNBOUND)) {
         return ERR_OK;
     }
     return add(plan, rollback_owner_top(outcome->settled, pod), consequence);

@@ -67,7 +67,7 @@ static enum err apply_patch(struct arena *arena, const struct admission_subject 
 {
     enum err err = patch_json(&subject->object, patch, arena, out_patched, error);
 
-    if (err == ERR_INVALID && patch_json_is_failed_test(error)) {
+    if (err == ERR_CONFLICT) {
         *out_patched = subject->object;
         return ERR_OK;
     }

@@ -42,6 +42,31 @@ TEST_WITH(a_change_that_destroys_data_needs_confirmation, rollback_rig_setup, ro
     assert_string_equal(rollback_rig_field("statefulsets/db", "spec.replicas"), "1");
 }
 
+TEST_WITH(a_client_side_release_omits_only_documents_with_unknown_fields, rollback_rig_setup,
+    rollback_rig_teardown)
+{
+#define RELEASE ",\"dryRun\":true,\"release\":\"helm/a\""
+#define CHANGED(name, member)                                                                      \
+    "{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\",\"metadata\":{\"name\":\"" name                 \
+    "\",\"labels\":{"                                                                              \
+    "\"app.kubernetes.io/managed-by\":\"Helm\"}}," member "}"
+    static const char owned[] =
+        "{\"metadata\":{\"labels\":{\"app.kubernetes.io/managed-by\":\"Helm\"},"
+        "\"annotations\":{\"meta.helm.sh/release-name\":\"a\",\"meta.helm.sh/"
+        "release-namespace\":\"shop\"}}}";
+
+    rollback_rig_create("configmaps/a", "");
+    rollback_rig_create("configmaps/b", "");
+    rollback_rig_patch("configmaps/a", owned);
+    rollback_rig_patch("configmaps/b", owned);
+    rollback_rig_post("apply", ITEMS(CHANGED("a", "\"unknown\":1")) RELEASE, 200);
+    assert_true(rollback_rig_says("it has unknown fields"));
+    rollback_rig_post("apply",
+        ITEMS(CHANGED("a", "\"unknown\":1") "," CHANGED("b", "\"data\":{\"!\":\"1\"}")) RELEASE,
+        400);
+    assert_true(rollback_rig_says("1 of 2 documents was refused"));
+}
+
 TEST_WITH(a_deadline_needs_all_servers_upgraded, rollback_rig_setup, rollback_rig_teardown)
 {
     api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "0.3.0", LEVEL_EXTENSIONS);

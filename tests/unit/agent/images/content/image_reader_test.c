@@ -44,6 +44,7 @@ TEST(every_level_is_verified_and_the_depth_is_limited)
         digest_of(source.blobs[i], source.digests[i]);
     }
     assert_int_equal(image_reader_resolve(&reader, source.digests[6]), ERR_UNSUPPORTED);
+    assert_false(reader.lacks_platform);
     assert_int_equal(image_reader_resolve(&reader, source.digests[5]), ERR_OK);
     assert_string_equal(reader.root_digest, source.digests[5]);
     assert_string_equal(reader.manifest_digest, source.digests[1]);
@@ -52,4 +53,11 @@ TEST(every_level_is_verified_and_the_depth_is_limited)
         assert_int_equal(image_reader_resolve(&reader, source.digests[5]), ERR_CORRUPT);
         source.blobs[i].size++;
     }
+    source.blobs[2] = text_format(&arena,
+        "{\"schemaVersion\":2,\"manifests\":[{\"digest\":\"%s\",\"size\":%zu,"
+        "\"platform\":{\"os\":\"linux\",\"architecture\":\"other\"}}]}",
+        source.digests[1], source.blobs[1].size);
+    digest_of(source.blobs[2], source.digests[2]);
+    assert_int_equal(image_reader_resolve(&reader, source.digests[2]), ERR_UNSUPPORTED);
+    assert_true(reader.lacks_platform);
 }
