@@ -42,7 +42,8 @@ chown 1000 /var/lib/reckon/agent/key
 FLAGS = ("--backup-to /srv/backup --audit-log-path /var/log/reckon/audit.log "
          "--manifests /etc/reckon/manifests --token-auth-file /etc/reckon/tokens.csv "
          "--authentication-token-webhook-config-file /etc/reckon/webhook.yaml")
-OWNERS = "find /etc/reckon /var/lib/reckon /var/log/reckon /srv -printf '%u:%g\\n' | sort -u"
+OWNERS = ("find /etc/reckon /var/lib/reckon /var/log/reckon /srv -ignore_readdir_race "
+          "-printf '%u:%g\\n' | sort -u")
 
 
 class Machine(hosts.Host):
@@ -137,6 +138,7 @@ def expect_confined(machine):
     expect_refusal(machine, AS_SERVER + "ls /var/lib/reckon/agent/key", 2, "Permission denied")
     assert machine.run("stat -c %u /var/lib/reckon/agent/key") == "1000\n"
     assert machine.run(AS_SERVER + "find /etc/reckon -writable") == ""
+    assert machine.run("stat -c %a:%G /var/lib/reckon") == "710:reckon-server\n"
     expect_working(machine)
 
 
@@ -181,6 +183,8 @@ def check_new(machine, reckon):
                    "/root/tokens.csv: .*cannot enter /root")
     expect_refusal(machine, INIT + "--audit-log-path /srv/shared/audit.log", 1,
                    "/srv/shared, which also holds other")
+    expect_refusal(machine, INIT + "--audit-log-path /var/backups/audit.log", 1,
+                   "/var/backups, which is also for other files")
     machine.run(INIT + FLAGS)
     machine.run("systemctl restart reckon-server")
     expect_confined(machine)

@@ -48,7 +48,7 @@ static bool is_parent(const struct stat *status, const char *path)
     return is_same(status, dirname(copy));
 }
 
-/* reckon creates these directories with mode 0700, and each file in them has its own protection. */
+/* reckon creates these directories with mode 0700. */
 static bool is_reckons(const struct server_files *files, const struct stat *status)
 {
     const char *data = files->server->data;
@@ -59,23 +59,40 @@ static bool is_reckons(const struct server_files *files, const struct stat *stat
                (name != NULL && strcmp(name, "/server") == 0 && is_parent(status, data)));
 }
 
+enum err server_files_set_group(const char *path, gid_t group, mode_t mode, struct error *error)
+{
+    return chown(path, (uid_t)-1, group) == 0 && chmod(path, mode) == 0
+               ? ERR_OK
+               : folder_fail(error, "change the group of", path);
+}
+
+/* Other users stay out: files that an administrator has saved there may be readable by all. */
 static enum err open_parent(const struct server_files *files, const char *dir, struct error *error)
 {
     struct stat status;
+    mode_t mode;
 
-    if (stat(dir, &status) != 0 || server_files_allows(dir, X_OK)) {
+    if (stat(dir, &status) != 0) {
         return ERR_OK;
     }
-    if (!is_reckons(files, &status)) {
+    mode = status.st_mode & ALLPERMS & ~(mode_t)S_IRWXG;
+    if (files->options.is_return) {
+        return status.st_uid == 0 && status.st_gid == files->user.gid &&
+                       server_files_announce(files, dir, "its group becomes root")
+                   ? server_files_set_group(dir, 0, mode, error)
+                   : ERR_OK;
+    }
+    if (server_files_allows(dir, X_OK)) {
+        return ERR_OK;
+    }
+    if (!is_reckons(files, &status) || (status.st_gid != 0 && status.st_gid != files->user.gid)) {
         return error_set(error, ERR_FORBIDDEN,
             "the user " SERVER_USER " cannot enter %.150s: allow that, or choose another place",
             dir);
     }
-    if (server_files_announce(files, dir, "other users may enter it, but not list it") &&
-        chmod(dir, (status.st_mode & ALLPERMS) | S_IXOTH) != 0) {
-        return folder_fail(error, "chmod", dir);
-    }
-    return ERR_OK;
+    return server_files_announce(files, dir, "the group " SERVER_USER " may enter it")
+               ? server_files_set_group(dir, files->user.gid, mode | S_IXGRP, error)
+               : ERR_OK;
 }
 
 static enum err open_each(const struct server_files *files, const char *path, struct error *error)
@@ -94,10 +111,9 @@ enum err server_files_open_parents(
     const struct server_files *files, const char *path, struct error *error)
 {
     char real[PATH_MAX];
-    enum err err = files->options.is_return ? ERR_OK : open_each(files, path, error);
+    enum err err = open_each(files, path, error);
 
-    if (err == ERR_OK && !files->options.is_return && realpath(path, real) != NULL &&
-        strcmp(real, path) != 0) {
+    if (err == ERR_OK && realpath(path, real) != NULL && strcmp(real, path) != 0) {
         err = open_each(files, real, error);
     }
     if (err != ERR_OK) {

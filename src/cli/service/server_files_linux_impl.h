@@ -14,7 +14,11 @@ bool server_files_announce(const struct server_files *files, const char *path, c
 /* Whether the user has the permissions `mode` on `path` itself, whatever those of its parents. */
 bool server_files_allows(const char *path, int mode);
 
-/* Let the user through the existing parents of `path`, or fail if they are not reckon's own. */
+MUST_USE enum err server_files_set_group(
+    const char *path, gid_t group, mode_t mode, struct error *error);
+
+/* Let the user through the existing parents of `path`, or fail if they are not reckon's own. With
+ * `is_return`, undo that. */
 MUST_USE enum err server_files_open_parents(
     const struct server_files *files, const char *path, struct error *error);
 

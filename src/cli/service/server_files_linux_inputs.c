@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "security/pki.h"
 #include "server/config/manifest_dir.h"
+#include "server/config/manifest_file.h"
 #include "server/data_dir.h"
 #include "server/remote/admission_config.h"
 
@@ -26,13 +27,6 @@ struct input {
     bool is_inside; /* It lies in a directory that was transferred just before. */
 };
 
-static enum err change(const struct input *input, gid_t group, mode_t mode)
-{
-    return chown(input->path, (uid_t)-1, group) == 0 && chmod(input->path, mode) == 0
-               ? ERR_OK
-               : folder_fail(input->error, "change the group of", input->path);
-}
-
 static enum err share(const struct input *input, const struct stat *status)
 {
     const struct server_files *files = input->files;
@@ -42,7 +36,7 @@ static enum err share(const struct input *input, const struct stat *status)
     if (files->options.is_return) {
         return status->st_uid == 0 && status->st_gid == files->user.gid &&
                        server_files_announce(files, input->path, "its group becomes root")
-                   ? change(input, 0, mode)
+                   ? server_files_set_group(input->path, 0, mode, input->error)
                    : ERR_OK;
     }
     if (server_files_allows(input->path, is_dir ? R_OK | X_OK : R_OK)) {
@@ -55,7 +49,8 @@ static enum err share(const struct input *input, const struct stat *status)
             input->path);
     }
     return server_files_announce(files, input->path, "the group " SERVER_USER " may read it")
-               ? change(input, files->user.gid, mode | S_IRGRP | (is_dir ? S_IXGRP : 0))
+               ? server_files_set_group(input->path, files->user.gid,
+                     mode | S_IRGRP | (is_dir ? S_IXGRP : 0), input->error)
                : ERR_OK;
 }
 
@@ -94,7 +89,8 @@ static void on_name_listed(void *data, const char *name)
     /* A link may have come with the manifests, and name any file. */
     if (parent->error->code == ERR_OK &&
         folder_path(path, parent->error, "%s/%s", parent->path, name) == ERR_OK &&
-        lstat(path, &status) == 0 && !S_ISLNK(status.st_mode)) {
+        lstat(path, &status) == 0 &&
+        (S_ISDIR(status.st_mode) || (S_ISREG(status.st_mode) && manifest_file_is_named(name)))) {
         (void)!transfer_tree(&child);
     }
 }

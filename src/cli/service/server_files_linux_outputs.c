@@ -17,7 +17,7 @@
 #include "log/repair/quarantine.h"
 #include "server/backup/backup_object.h"
 
-enum { DEPTH_MAX = 16, MODE_PRIVATE = 0700, MODE_PASSABLE = 0711 };
+enum { DEPTH_MAX = 16, MODE_PRIVATE = 0700, MODE_PASSABLE = 0710 };
 
 struct output {
     struct server_files *files;
@@ -50,6 +50,14 @@ static bool is_backup_object(const char *name)
     return text_begins(bytes_of_string(name), "reckon-backup-") ||
            (extension != NULL && strcmp(extension, ".tmp") == 0) ||
            backup_name_parse(bytes_of_string(name), &parsed) == ERR_OK;
+}
+
+/* The snapshots of NetApp, Btrfs and ZFS, and NFS's names for deleted files that are still open. */
+static bool is_file_systems(const char *name)
+{
+    const struct bytes text = bytes_of_string(name);
+
+    return text_begins(text, ".snapshot") || text_is(text, ".zfs") || text_begins(text, ".nfs");
 }
 
 static bool is_servers(const struct output *output, int dir, const char *name, bool is_dir)
@@ -123,7 +131,8 @@ static enum err visit_entry(struct output *output, int dir, const char *name, un
         return errno == ENOENT ? ERR_OK : folder_fail(output->error, "list", output->path);
     }
     if (depth == 0 && !is_servers(output, dir, name, S_ISDIR(status.st_mode))) {
-        if (name[0] == '.' || output->files->options.is_return || output->status.st_uid != 0) {
+        if (is_file_systems(name) || output->files->options.is_return ||
+            output->status.st_uid != 0) {
             return ERR_OK;
         }
         return error_set(output->error, ERR_FORBIDDEN,
@@ -192,7 +201,8 @@ static bool holds(const char *dir, const char *path)
 /* These may be empty now, but root will trust what is in them. */
 static bool is_shared(const struct output *output)
 {
-    static const char *const system[] = {"/home", "/media", "/mnt", "/opt", "/srv"};
+    static const char *const system[] = {
+        "/home", "/media", "/mnt", "/opt", "/root", "/srv", "/var/backups", "/var/log/audit"};
     const struct server_files *files = output->files;
     const char *path = output->path;
 
@@ -228,7 +238,7 @@ static enum err transfer(struct output *output)
     const bool is_users = output->status.st_uid == files->user.uid;
     const bool is_backup = output->flag == FLAG_backup_to;
 
-    if (is_backup && (options->is_return ? !options->moves_backup : is_users)) {
+    if (is_backup && !options->moves_backup && (options->is_return || is_users)) {
         return ERR_OK; /* It may have millions of files. */
     }
     if (!options->is_return && !is_users) {
@@ -254,7 +264,7 @@ static enum err transfer(struct output *output)
 }
 
 /* Any other directory may be missing because its disk is not mounted yet. */
-static void create(int flag, const char *path)
+static void create(const struct server_files *files, int flag, const char *path)
 {
     const bool is_packaged = unit_paths_is_below(path, DEFAULT_DATA_ROOT);
     char parent[PATH_MAX];
@@ -263,7 +273,7 @@ static void create(int flag, const char *path)
          end = strchr(end + 1, '/')) {
         (void)snprintf(parent, sizeof parent, "%.*s", (int)(end - path), path);
         if (mkdir(parent, MODE_PRIVATE) == 0) {
-            (void)chmod(parent, MODE_PASSABLE);
+            (void)!server_files_set_group(parent, files->user.gid, MODE_PASSABLE, NULL);
         }
     }
     if (is_packaged || strcmp(path, UNIT_PATHS_LOGS_DIR) == 0 ||
@@ -295,7 +305,7 @@ enum err server_files_transfer_output(
                          "%.200s lies in a directory of " SERVER_USER ": give that to root", path);
     }
     if (files->options.creates) {
-        create(use->flag, path);
+        create(files, use->flag, path);
     }
     TRY(server_files_open_parents(files, path, error));
     return realpath(path, real) != NULL && stat(real, &output.status) == 0 ? transfer(&output)

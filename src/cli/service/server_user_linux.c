@@ -8,6 +8,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/text.h"
 #include "base/try.h"
 #include "cli/syntax/settings.h"
 
@@ -55,6 +56,55 @@ enum err server_user_find_drop_in(char out_path[PATH_MAX], struct error *error)
                ? ERR_OK
                : error_set(error, ERR_NOT_FOUND,
                      "share/reckon/server-user.conf is missing: install reckon's package");
+}
+
+/* Whether an ExecStart= line, with its continuation lines, has a flag other than --config. */
+static bool adds_flags(struct bytes text)
+{
+    bool is_command = false;
+    struct bytes line, word;
+
+    while (text_next(&text, '\n', &line)) {
+        line = text_trim(line);
+        is_command |= text_begins(line, "ExecStart=");
+        for (struct bytes rest = line; is_command && text_next(&rest, ' ', &word);) {
+            if (text_begins(word, "--") && !text_is(word, "--config") &&
+                !text_begins(word, "--config=")) {
+                return true;
+            }
+        }
+        is_command &= line.size > 0 && line.base[line.size - 1] == '\\';
+    }
+    return false;
+}
+
+struct drop_ins {
+    const char *dir;
+    struct error *error;
+};
+
+static void on_drop_in_listed(void *data, const char *name)
+{
+    const struct drop_ins *drop_ins = data;
+    AUTO(buffer_deinit) struct buffer text = {.size_max = ARENA_MAX};
+    const char *extension = strrchr(name, '.');
+    char path[FOLDER_PATH_MAX];
+
+    if (extension != NULL && strcmp(extension, ".conf") == 0 &&
+        folder_path(path, NULL, "%s/%s", drop_ins->dir, name) == ERR_OK &&
+        folder_read(path, &text, NULL) == ERR_OK && adds_flags(buffer_bytes(&text))) {
+        (void)error_set(drop_ins->error, ERR_INVALID,
+            "%.200s has flags in ExecStart=: move them to server.yaml", path);
+    }
+}
+
+enum err server_user_check_drop_ins(const char *dir, struct error *error)
+{
+    struct drop_ins drop_ins = {dir, error};
+
+    *error = (struct error){0};
+    TRY(folder_has(dir) ? folder_list(dir, on_drop_in_listed, &drop_ins, error) : ERR_OK);
+    return error->code;
 }
 
 /* It is a link, so that upgrades update the settings. */

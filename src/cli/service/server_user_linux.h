@@ -29,6 +29,10 @@ bool server_user_is_enabled(void);
 /* The installed file to which the drop-in links. ERR_NOT_FOUND. */
 MUST_USE enum err server_user_find_drop_in(char out_path[PATH_MAX], struct error *error);
 
+/* ERR_INVALID if a drop-in in `dir` adds flags to the server's command line, because only the paths
+ * in server.yaml are transferred. */
+MUST_USE enum err server_user_check_drop_ins(const char *dir, struct error *error);
+
 /* Add or remove the drop-in. systemd is not reloaded. */
 MUST_USE enum err server_user_enable(bool is_enabled, struct error *error);
 

@@ -2,6 +2,7 @@
 /*
  * reckon service: switches reckon-server.service between root and its own user.
  */
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -111,6 +112,7 @@ static enum err print_plan(const struct service *service, bool is_confined, stru
 
     if (is_confined) {
         TRY(server_user_find_drop_in(drop_in, error));
+        TRY(server_user_check_drop_ins(SERVER_USER_DROP_IN_DIR, error));
     }
     printf("Changes that make " UNIT ".service run as the user %s:\n",
         is_confined ? SERVER_USER : "root");
@@ -142,6 +144,9 @@ static enum err switch_user(
         printf("dry run: nothing was changed\n");
         return ERR_OK;
     }
+    /* An interruption would leave the server stopped. */
+    (void)signal(SIGINT, SIG_IGN);
+    (void)signal(SIGHUP, SIG_IGN);
     TRY(server_user_create(service.env, error));
     if (service.has_systemd) {
         TRY(service_setup_stop(&service.server, error));

@@ -89,7 +89,7 @@ TEST(the_data_directory_changes_hands_without_what_it_links_to)
     assert_string_equal(give("data", "lib/server"), "");
     sh("[ \"$(find . -uid 60742 | sort | xargs)\" = "
        "'./lib/server ./lib/server/archive ./lib/server/pki' ]");
-    sh("[ \"$(stat -c %a lib lib/agent etc/server.yaml | xargs)\" = '701 750 640' ]");
+    sh("[ \"$(stat -c %a lib lib/agent etc/server.yaml | xargs)\" = '710 750 640' ]");
     sh("ln secret lib/server/hard");
     expect_refusal(give("data", "lib/server"), "another hard link");
     sh("rm lib/server/hard; chown -h 60742 lib/server/link");
@@ -109,7 +109,9 @@ TEST(directories_with_other_files_are_refused)
     expect_refusal(give("data", "foreign"), "belongs to another user");
     expect_refusal(give("backup-to", "logs"), "also holds");
     expect_refusal(give("audit-log-path", "logs/audit.log"), "also holds syslog");
-    sh("[ -z \"$(find . -uid 60742)\" ] && rm logs/syslog");
+    sh("mv logs/syslog logs/.profile");
+    expect_refusal(give("audit-log-path", "logs/audit.log"), "also holds .profile");
+    sh("[ -z \"$(find . -uid 60742)\" ] && mv logs/.profile logs/.nfs0001");
     assert_string_equal(give("audit-log-path", "logs/audit.log"), "");
     expect_refusal(give("data", "logs/server"), "lies in a directory of");
     sh("chown 60742 lib");
@@ -127,7 +129,10 @@ TEST(a_backup_that_other_servers_may_share_moves_only_on_request)
         transfer("backup-to", "backup", (struct server_files_options){.moves_backup = true}), "");
     assert_string_equal(
         transfer("backup-to", "backup", (struct server_files_options){.is_return = true}), "");
-    sh("[ $(find backup -uid 60742 | wc -l) = 2 ]");
+    sh("[ $(find backup -uid 60742 | wc -l) = 2 ] && touch backup/reckon-backup-1_copied");
+    assert_string_equal(
+        transfer("backup-to", "backup", (struct server_files_options){.moves_backup = true}), "");
+    sh("[ $(find backup -uid 60742 | wc -l) = 3 ]");
     end();
 }
 
@@ -147,13 +152,17 @@ TEST(only_root_chooses_the_inputs)
 {
     begin("chown 60742 lib/server; ln -s ../../secret lib/server/link; "
           "ln -s ../lib/server/link etc/link; mkdir etc/manifests; "
+          "install -m 600 secret etc/manifests/key; "
           "ln -s ../../secret etc/manifests/a.yaml; echo 'tokenFile: ../secret' >etc/webhook; "
           "chmod 644 etc/webhook; chown 1 etc/webhook; install -m 640 -g 1 secret etc/shared");
     assert_string_equal(give("token-auth-file", "etc/link"), "");
     assert_string_equal(give("manifests", "etc/manifests"), "");
     assert_string_equal(give("audit-webhook-config-file", "etc/webhook"), "");
-    sh("[ $(stat -c %g secret) = 0 ] && touch lib/agent/key && chmod 711 lib");
+    sh("[ $(stat -c %g secret)$(stat -c %g etc/manifests/key) = 00 ] && touch lib/agent/key && "
+       "chmod 711 lib");
     expect_refusal(give("token-auth-file", "etc/shared"), "another user or group");
     expect_refusal(give("token-auth-file", "lib/agent/key"), "cannot enter");
+    sh("chgrp 1 etc");
+    expect_refusal(give("token-auth-file", "etc/link"), "cannot enter");
     end();
 }

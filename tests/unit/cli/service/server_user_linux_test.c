@@ -2,6 +2,9 @@
 /* tests/systemd/server_user_test.py creates the user and the drop-in. */
 #include "cli/service/server_user_linux.h"
 
+#include <stdlib.h>
+
+#include "agent/images/folder_linux.h"
 #include "unit/unit.h"
 
 static void count(void *data, const struct doctor_finding *finding)
@@ -20,4 +23,29 @@ TEST(a_program_that_is_not_installed_advises_no_switch)
     assert_non_null(strstr(error.text, "install reckon's package"));
     server_user_check(count, &findings);
     assert_int_equal(findings, 0);
+}
+
+static enum err check_drop_in(const char *name, const char *text)
+{
+    char dir[] = "/tmp/reckon-drop-ins-XXXXXX", path[FOLDER_PATH_MAX];
+    struct error error = {0};
+    enum err err;
+
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(folder_path(path, NULL, "%s/%s", dir, name), ERR_OK);
+    assert_int_equal(folder_write(path, bytes_of_string(text), 0644, false, NULL), ERR_OK);
+    err = server_user_check_drop_ins(dir, &error);
+    assert_int_equal(folder_remove(dir, NULL), ERR_OK);
+    return err;
+}
+
+TEST(flags_outside_server_yaml_are_refused)
+{
+    assert_int_equal(
+        check_drop_in("a.conf", "ExecStart=reckon server --config a --backup-to b"), ERR_INVALID);
+    assert_int_equal(
+        check_drop_in("a.conf", "ExecStart=reckon server \\\n  --data=b\n"), ERR_INVALID);
+    assert_int_equal(check_drop_in("a.conf~", "ExecStart=reckon server --data b\n"), ERR_OK);
+    assert_int_equal(
+        check_drop_in("a.conf", "ExecStart=reckon server --config=a\nExecStop=b --c\n"), ERR_OK);
 }
