@@ -15,7 +15,7 @@ static struct child_service_launcher *self_of(struct child_launcher *launcher)
     return LIST_ITEM(launcher, struct child_service_launcher, launcher);
 }
 
-/* A bind mount keeps the inode, so the child misses a file that is renamed into place. */
+/* The child has copies of the files, so it misses their changes. */
 static uint64_t identify_files(const struct confinement *confinement)
 {
     uint64_t sum = 0;
@@ -25,6 +25,9 @@ static uint64_t identify_files(const struct confinement *confinement)
 
         (void)stat(confinement->paths[i].path, &status);
         sum = (sum * 1000003 + status.st_dev) * 1000003 + status.st_ino;
+        sum = sum * 1000003 + (uint64_t)status.st_size;
+        sum = (sum * 1000003 + (uint64_t)status.st_mtim.tv_sec) * 1000003 +
+              (uint64_t)status.st_mtim.tv_nsec;
     }
     return sum;
 }

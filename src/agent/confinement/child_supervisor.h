@@ -26,7 +26,7 @@ struct child_launcher {
     enum err (*start)(struct child_launcher *launcher, struct env *env,
         struct env_stream **out_stream, struct error *error);
     int (*stop)(struct child_launcher *launcher); /* Like child_stop(). */
-    /* Whether a file that the child sees has been replaced since its start. NULL: never. */
+    /* Whether a file that the child sees has changed since its start. NULL: never. */
     bool (*is_outdated)(struct child_launcher *launcher);
 };
 

@@ -32,7 +32,7 @@ enum confinement_step {
 };
 
 /* A file or directory that stays visible under its absolute path, without the mounts below it.
- * List a directory before its contents. */
+ * A read-only file is a copy that every user may read. List a directory before its contents. */
 struct confinement_path {
     const char *path;
     bool is_writable;

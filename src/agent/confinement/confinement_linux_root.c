@@ -10,10 +10,13 @@
 #include <unistd.h>
 
 #include "agent/images/folder_linux.h"
+#include "base/auto.h"
 #include "base/try.h"
 
 /* The new root is built here: the directory always exists, and hides none of the paths. */
 #define STAGE "/proc"
+#define COPY STAGE "/copy"
+#define COPY_SIZE_MAX (16U << 20)
 #define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 
 /* Create what is missing of `target`. Every user may search the directories. */
@@ -34,11 +37,22 @@ static enum err make_mount_point(char *target, bool is_directory, struct error *
     return folder_fail(error, "create", target);
 }
 
+/* A copy is readable without root. And a file that is itself a bind mount, as in a container,
+ * cannot be mounted again once the host has replaced it. */
+static enum err copy_file(const char *path, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = COPY_SIZE_MAX};
+
+    TRY(folder_read(path, &content, error));
+    return folder_write(COPY, buffer_bytes(&content), 0644, false, error);
+}
+
 static enum err bind_path(const struct confinement_path *one, struct error *error)
 {
     const unsigned long flags = MS_REMOUNT | MS_BIND | INERT | (one->is_writable ? 0 : MS_RDONLY);
     char target[FOLDER_PATH_MAX];
     struct stat status;
+    bool is_copied;
 
     if (one->path[0] != '/') {
         return error_set(error, ERR_INVALID, "%s is not an absolute path", one->path);
@@ -48,8 +62,12 @@ static enum err bind_path(const struct confinement_path *one, struct error *erro
     }
     TRY(folder_path(target, error, STAGE "%s", one->path));
     TRY(make_mount_point(target, S_ISDIR(status.st_mode), error));
-    if (mount(one->path, target, NULL, MS_BIND, NULL) != 0 ||
-        mount(NULL, target, NULL, flags, NULL) != 0) {
+    is_copied = S_ISREG(status.st_mode) && !one->is_writable;
+    if (is_copied) {
+        TRY(copy_file(one->path, error));
+    }
+    if (mount(is_copied ? COPY : one->path, target, NULL, MS_BIND, NULL) != 0 ||
+        mount(NULL, target, NULL, flags, NULL) != 0 || (is_copied && unlink(COPY) != 0)) {
         return folder_fail(error, "mount", one->path);
     }
     return ERR_OK;

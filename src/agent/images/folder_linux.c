@@ -4,18 +4,17 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/host/openat2_linux.h"
 #include "base/auto.h"
 
-enum { CHUNK = 64 << 10, LOOKUP_TRIES_MAX = 32 };
+enum { CHUNK = 64 << 10 };
 
 enum err folder_fail(struct error *error, const char *what, const char *path)
 {
@@ -116,15 +115,8 @@ static int find_inside(int root, const char *name)
 {
     struct open_how how = {
         .flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
-    int fd = -1;
 
-    for (int i = 0; i < LOOKUP_TRIES_MAX; i++) {
-        fd = (int)syscall(SYS_openat2, root, name, &how, sizeof how);
-        if (fd >= 0 || errno != EAGAIN) {
-            break;
-        }
-    }
-    return fd;
+    return openat2_retrying(root, name, &how);
 }
 
 enum err folder_open_inside(int root, const char *name, int *out_fd, struct error *error)

@@ -5,17 +5,16 @@
 #include <archive_entry.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/host/openat2_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/images/reference.h"
 #include "base/arena.h"
@@ -107,7 +106,7 @@ static int open_inside(int root, const char *path)
     struct open_how how = {.flags = O_PATH | O_DIRECTORY | O_CLOEXEC,
         .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS | RESOLVE_NO_XDEV};
 
-    return (int)syscall(SYS_openat2, root, path[0] == '\0' ? "." : path, &how, sizeof how);
+    return openat2_retrying(root, path[0] == '\0' ? "." : path, &how);
 }
 
 /* Write the path of the open `folder` below the root, without links: ".." behind one leads from its
@@ -193,7 +192,7 @@ static bool find_below(const struct unpack *unpack, const char *path, struct sta
         unpack->input.host->on_lower_used(unpack->input.host->data);
     }
     for (size_t i = unpack->below->count; i > 0; i--) {
-        int fd = (int)syscall(SYS_openat2, unpack->below->layers[i - 1], path, &how, sizeof how);
+        int fd = openat2_retrying(unpack->below->layers[i - 1], path, &how);
         ssize_t size = 0;
         bool is_found;
 

@@ -20,6 +20,7 @@ struct probe_call {
     uint64_t id;
     struct buffer request;
     char address[ENV_ADDRESS_MAX];
+    bool is_hook;
     bool is_sent;    /* To the child that runs now. */
     bool is_suspect; /* It was running when a child failed. */
     struct back_off back_off;
@@ -199,8 +200,18 @@ static enum err encode(struct probe_call *call, const struct network_probe_reque
     return doc_msgpack_encode(request->doc, DOC_WALK_CANONICAL, &call->request);
 }
 
-/* Only a host name needs the resolver's files. */
-static bool needs_new_child(const struct probe_relay *relay, const char *address)
+static bool is_running_hook(struct probe_relay *relay)
+{
+    for (struct list *link = relay->calls.next; link != &relay->calls; link = link->next) {
+        if (call_of(link)->is_hook && call_of(link)->is_sent) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Only a host name needs the resolver's files. A new child would repeat the running hooks. */
+static bool needs_new_child(struct probe_relay *relay, const char *address)
 {
     struct child_launcher *launcher = relay->child.launcher;
     char host[ENV_HOST_MAX];
@@ -209,7 +220,8 @@ static bool needs_new_child(const struct probe_relay *relay, const char *address
 
     return relay->child.link != NULL && launcher->is_outdated != NULL &&
            env_address_split(address, host, &port, NULL) == ERR_OK &&
-           !ip_read(bytes_of_string(host), &ip) && launcher->is_outdated(launcher);
+           !ip_read(bytes_of_string(host), &ip) && launcher->is_outdated(launcher) &&
+           !is_running_hook(relay);
 }
 
 enum err probe_call_create(struct probe_relay *relay, const struct network_probe_request *request,
@@ -221,8 +233,11 @@ enum err probe_call_create(struct probe_relay *relay, const struct network_probe
     if (call == NULL) {
         return ERR_NO_MEMORY;
     }
-    *call = (struct probe_call){
-        .relay = relay, .id = ++relay->last_id, .on_ended = on_ended, .data = data};
+    *call = (struct probe_call){.relay = relay,
+        .id = ++relay->last_id,
+        .is_hook = request->is_hook,
+        .on_ended = on_ended,
+        .data = data};
     (void)snprintf(call->address, sizeof call->address, "%s", request->address);
     list_push_back(&relay->calls, &call->link);
     err = encode(call, request);

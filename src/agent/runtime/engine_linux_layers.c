@@ -3,15 +3,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/host/openat2_linux.h"
 #include "agent/images/content/digest_linux.h"
 #include "agent/runtime/namespaces_linux.h"
 #include "agent/runtime/user_namespace_linux.h"
@@ -265,7 +264,7 @@ static enum err find_inside(
     if (root < 0) {
         return folder_fail(error, "open", rootfs);
     }
-    found = (int)syscall(SYS_openat2, root, inside[0] == '\0' ? "." : inside, &how, sizeof how);
+    found = openat2_retrying(root, inside[0] == '\0' ? "." : inside, &how);
     if (found < 0) {
         return error_set(error, errno == ENOENT ? ERR_NOT_FOUND : ERR_IO,
             "subPath \"%.300s\" of the image: %s", inside, strerror(errno));

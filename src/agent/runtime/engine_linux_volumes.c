@@ -3,14 +3,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "agent/host/disk_use_linux.h"
+#include "agent/host/openat2_linux.h"
 #include "agent/runtime/cgroup_stats_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "agent/runtime/oci_config.h"
@@ -53,7 +52,7 @@ static int open_inside(const char *rootfs, const char *target)
         .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS};
     AUTO(folder_close) int root = open(rootfs, O_PATH | O_DIRECTORY | O_CLOEXEC);
 
-    return root < 0 ? -1 : (int)syscall(SYS_openat2, root, target, &how, sizeof how);
+    return root < 0 ? -1 : openat2_retrying(root, target, &how);
 }
 
 /* Create the directory with the contents, owner and mode that it has in the image. */

@@ -3,13 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/host/openat2_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/stream/figures_session.h"
 #include "api/http/url.h"
@@ -147,7 +146,7 @@ enum err host_log_session_create(const struct session_options *options, const ch
         .flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
     AUTO(folder_close) int root = open(directory == NULL ? "" : directory, O_PATH | O_CLOEXEC);
     AUTO(folder_close)
-    int found = root < 0 ? -1 : (int)syscall(SYS_openat2, root, path, &how, sizeof how);
+    int found = root < 0 ? -1 : openat2_retrying(root, path, &how);
     AUTO(folder_close) int file = -1;
     struct stat status;
     enum err err;

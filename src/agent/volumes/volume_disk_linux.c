@@ -4,17 +4,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
-#include <linux/openat2.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "agent/host/openat2_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -215,7 +214,7 @@ static int open_inside(int root, const char *path, uint64_t flags)
     struct open_how how = {
         .flags = flags | O_CLOEXEC, .resolve = RESOLVE_BENEATH | RESOLVE_NO_MAGICLINKS};
 
-    return (int)syscall(SYS_openat2, root, path, &how, sizeof how);
+    return openat2_retrying(root, path, &how);
 }
 
 /* Who may write to the volume may write to a folder that is made in it, too. */

@@ -3,15 +3,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/host/openat2_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/auto.h"
@@ -191,7 +190,7 @@ bool volume_disk_is_mount(const char *path)
     }
     snprintf(parent, sizeof parent, "%.*s", (int)(name - path), path);
     folder = open(parent, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    file = folder < 0 ? -1 : (int)syscall(SYS_openat2, folder, name + 1, &how, sizeof how);
+    file = folder < 0 ? -1 : openat2_retrying(folder, name + 1, &how);
     code = errno;
     if (file >= 0) {
         close(file);
@@ -312,7 +311,7 @@ static int open_below(int parent, const char *name)
     struct open_how how = {.flags = O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC,
         .resolve = parent == AT_FDCWD ? 0 : RESOLVE_NO_XDEV | RESOLVE_BENEATH};
 
-    return (int)syscall(SYS_openat2, parent, name, &how, sizeof how);
+    return openat2_retrying(parent, name, &how);
 }
 
 static enum err enter(struct descent *descent, int parent, const char *name)

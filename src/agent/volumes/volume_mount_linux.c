@@ -4,15 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
-#include <linux/openat2.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "agent/host/openat2_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "agent/volumes/csi_linux.h"
 #include "agent/volumes/local_device_linux.h"
@@ -73,7 +72,7 @@ static int set_group(int root, const char *name, gid_t group)
     /* A pod may create symbolic links concurrently, so none is followed. */
     struct open_how how = {.flags = O_PATH | O_NOFOLLOW | O_CLOEXEC,
         .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
-    int file = (int)syscall(SYS_openat2, root, name, &how, sizeof how);
+    int file = openat2_retrying(root, name, &how);
     struct stat about;
     char path[64];
     int result = -1;

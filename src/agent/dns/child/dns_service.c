@@ -12,7 +12,7 @@
 #include "base/pack.h"
 #include "base/try.h"
 
-enum { ARENA_MAX = 1 << 20, LOOKUP_DELAY_MS = 10, SEEN_SLOTS = 1024 };
+enum { ARENA_MAX = 1 << 20, LOOKUP_DELAY_MS = 100, SEEN_SLOTS = 1024 };
 
 _Static_assert(sizeof(struct dns_metrics) <= CHILD_MESSAGE_MAX, "the metrics fit into a message");
 

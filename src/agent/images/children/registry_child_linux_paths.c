@@ -24,7 +24,8 @@ static const char *const ca_stores[] = {"/usr/share/ca-certificates",
 
 static const char *const files[] = {"/etc/hosts", "/etc/resolv.conf", "/etc/nsswitch.conf",
     "/etc/host.conf", "/etc/gai.conf", "/etc/ssl/cert.pem", "/etc/ssl/ca-bundle.pem",
-    "/etc/pki/tls/cert.pem"};
+    "/etc/pki/tls/cert.pem", "/etc/ssl/certs/ca-certificates.crt",
+    "/etc/pki/tls/certs/ca-bundle.crt"};
 
 struct path_list {
     struct arena *arena;
@@ -91,8 +92,16 @@ static bool is_mount_point(const char *path)
            (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
-/* A link in a listed directory stays a link, so its target must be visible too. */
-static void add_file(struct path_list *list, const char *path)
+static bool is_public(const char *path)
+{
+    struct stat status;
+
+    return stat(path, &status) == 0 && (status.st_mode & S_IROTH) != 0;
+}
+
+/* A link in a listed directory stays a link, so its target must be visible too. A private file is
+ * added only if `is_needed`, because a directory of CAs may also lead to keys. */
+static void add_file(struct path_list *list, const char *path, bool is_needed)
 {
     for (int i = 0; i < LINKS_MAX && path != NULL; i++) {
         const char *listed = find_listed(list, path);
@@ -104,7 +113,7 @@ static void add_file(struct path_list *list, const char *path)
         }
         size = listed == NULL ? -1 : readlink(path, target, sizeof target);
         if (size <= 0) {
-            if (listed == NULL || is_mount_point(path)) {
+            if (is_public(path) ? listed == NULL || is_mount_point(path) : is_needed) {
                 add(list, path, S_IFREG);
             }
             return;
@@ -118,7 +127,8 @@ static void on_ca_listed(void *data, const char *name)
 {
     struct path_list *list = data;
 
-    add_file(list, join(list->arena, bytes_of_string(list->directory), bytes_of_string(name)));
+    add_file(
+        list, join(list->arena, bytes_of_string(list->directory), bytes_of_string(name)), false);
 }
 
 static const char *make_absolute(struct arena *arena, struct bytes path)
@@ -174,10 +184,10 @@ struct confinement registry_child_confinement(struct arena *arena)
     CHECK(list.paths != NULL);
     add_ca_directories(&list);
     for (size_t i = 0; i < COUNT(files); i++) {
-        add_file(&list, files[i]);
+        add_file(&list, files[i], true);
     }
     if (bundle != NULL) {
-        add_file(&list, bundle);
+        add_file(&list, bundle, true);
         CHECK(setenv("SSL_CERT_FILE", bundle, 1) == 0);
     }
     return (struct confinement){.paths = list.paths, .path_count = list.count, .has_network = true};

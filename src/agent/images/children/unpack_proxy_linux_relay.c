@@ -2,11 +2,10 @@
 /* Passes an archive from the decompressor to the unpacker, and checks the messages of both. */
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
-#include <sys/syscall.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/host/openat2_linux.h"
 #include "agent/images/children/unpack_child_linux.h"
 #include "agent/images/children/unpack_proxy_linux.h"
 #include "agent/images/content/digest_linux.h"
@@ -131,7 +130,7 @@ static int mark_opaque(int root, const char *path)
 {
     struct open_how how = {.flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC,
         .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS | RESOLVE_NO_XDEV};
-    AUTO(folder_close) int fd = (int)syscall(SYS_openat2, root, path, &how, sizeof how);
+    AUTO(folder_close) int fd = openat2_retrying(root, path, &how);
 
     return fd >= 0 && fsetxattr(fd, "trusted.overlay.opaque", "y", 1, 0) == 0 ? 0 : errno;
 }

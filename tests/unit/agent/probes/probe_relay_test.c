@@ -136,6 +136,28 @@ TEST_WITH(a_host_name_gets_a_child_with_the_current_resolver_files, NULL, teardo
     probe_call_destroy(&outcome.call);
 }
 
+TEST_WITH(a_running_hook_keeps_its_child, NULL, teardown)
+{
+    struct outcome hook = {0}, outcome = {0};
+    struct doc doc;
+
+    begin(INLINE_SCRIPTED);
+    rig.child.launcher.child.is_outdated = is_outdated;
+    doc = wire_vector_json(TCP, &arena);
+    assert_int_equal(
+        probe_call_create(relay, &(struct network_probe_request){&doc, "192.0.2.1:80", true, 1000},
+            on_ended, &hook, &hook.call),
+        ERR_OK);
+    probe(TCP, "node:80", &outcome);
+    child_rig_run(&rig, 1000);
+    assert_int_equal(rig.child.starts, 1);
+    probe_call_destroy(&hook.call);
+    probe(TCP, "node:80", &outcome);
+    child_rig_run(&rig, 1000);
+    assert_int_equal(rig.child.starts, 2);
+    probe_call_destroy(&outcome.call);
+}
+
 TEST_WITH(invalid_results_are_refused, NULL, teardown)
 {
     const struct bytes invalid[] = {CHILD_RIG_BYTES("\2\0\240"), /* An ID that was never used. */

@@ -29,6 +29,7 @@ static bool sees_only_the_cas(void)
     return contains("/etc/ssl/certs/1234.0", "linked") &&
            contains("/etc/ssl/certs/bundle.crt", "mounted") &&
            contains(getenv("SSL_CERT_FILE"), "named") && !folder_has("/etc/ssl/node.key") &&
+           contains("/etc/ssl/certs/ca-certificates.crt", "private") &&
            open("/etc/ssl/certs/new", O_WRONLY | O_CREAT, 0600) < 0 &&
            socket(AF_UNIX, SOCK_STREAM, 0) < 0 && socketpair(AF_UNIX, SOCK_DGRAM, 0, ends) < 0;
 }
@@ -61,6 +62,10 @@ TEST(the_child_reads_cas_behind_links_and_mounts_but_no_key)
     assert_int_equal(symlink("loop", "certs/loop"), 0);
     assert_int_equal(symlink("..", "certs/up"), 0);
     assert_int_equal(mount("mounted.crt", "certs/bundle.crt", NULL, MS_BIND, NULL), 0);
+    assert_int_equal(unlink("mounted.crt"), 0);
+    create_file("certs/ca-certificates.crt", "private");
+    assert_int_equal(chmod("certs/ca-certificates.crt", 0600) | chmod("named.crt", 0600), 0);
+    assert_int_equal(chmod("node.key", 0600) | symlink("../node.key", "certs/key.pem"), 0);
     assert_int_equal(setenv("SSL_CERT_FILE", "named.crt", 1), 0);
     confinement = registry_child_confinement(&arena);
     confined_process_check(&confinement, "/etc/ssl/node.key", sees_only_the_cas);
