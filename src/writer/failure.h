@@ -15,6 +15,9 @@
 
 #define FAILURE_CAUSES_MAX 256
 
+struct object;
+struct webhook_call;
+
 struct failure_cause {
     struct bytes reason;
     struct bytes message;
@@ -33,6 +36,13 @@ struct failure {
     const struct failure_cause *causes;
     unsigned causes_count;
     unsigned retry_after_s; /* 0: no retry is suggested. */
+    /* What refused a write, if that is known. It is not sent. */
+    struct {
+        struct bytes policy, binding;
+        const struct object *configuration; /* Of a webhook. */
+        const struct webhook_call *call;    /* Set if the webhook denied it or did not answer. */
+        bool is_quota;                      /* The write would exceed a ResourceQuota. */
+    } by;
 };
 
 /* Build a failure with a printf-style message. */

@@ -3,40 +3,11 @@
 #include "api/history/exchange_rollback_impl.h"
 
 #include "api/errors/exchange_errors.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "writer/webhook/webhook_cache.h"
-
-/* Refusals name their rule in quotes, as in Kubernetes. A wrong match costs only an extra entry,
- * because a postponed step is still admitted. */
-static bool quotes(struct bytes message, struct bytes name)
-{
-    for (size_t i = 1; i + name.size < message.size; i++) {
-        const uint8_t quote = message.base[i - 1];
-
-        if ((quote == '"' || quote == '\'') && message.base[i + name.size] == quote &&
-            bytes_are_equal(bytes_of(message.base + i, name.size), name)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* The call to the webhook that refused the last write; NULL if a policy did. */
-static const struct webhook_call *find_call(const struct writing *writing)
-{
-    const struct webhook_cache *cache = writing->source.webhook_cache;
-
-    for (const struct webhook_call *call = cache != NULL ? cache->first_used : NULL; call != NULL;
-         call = call->next_used) {
-        if ((call->outcome == WEBHOOK_FAILED || call->outcome == WEBHOOK_DENIED) &&
-            quotes(writing->failure.message, call->target.name)) {
-            return call;
-        }
-    }
-    return NULL;
-}
 
 /* Whether the step may bring back the server of a webhook that did not answer. */
 static bool restores_server(const struct rollback_step *step, const struct webhook_call *call)
@@ -49,28 +20,33 @@ static bool restores_server(const struct rollback_step *step, const struct webho
                    AdmissionregistrationWebhookClientConfig.service.namespace));
 }
 
-static bool changes_rule(
-    const struct rollback_step *step, const struct webhook_call *call, struct bytes message)
+/* A policy and a binding of the same name are not told apart. A wrong match costs only an extra
+ * entry, because a postponed step is still admitted. */
+static bool changes_rule(const struct rollback_step *step, const struct failure *failure)
 {
     if (step->now == NULL || !rollback_is_admission_rule(step->kind)) {
         return false;
     }
-    return call != NULL ? bytes_are_equal(
-                              object_key_encoded(step->now), object_key_encoded(call->target.owner))
-                        : quotes(message, step->key.name);
+    if (failure->by.configuration != NULL) {
+        return bytes_are_equal(
+            object_key_encoded(step->now), object_key_encoded(failure->by.configuration));
+    }
+    return bytes_are_equal(step->key.name, failure->by.policy) ||
+           bytes_are_equal(step->key.name, failure->by.binding);
 }
 
 bool exchange_rollback_repairs_rule(
     const struct exchange *exchange, const struct rollback_step *step)
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
-    const struct webhook_call *call = find_call(&rollback->writing);
+    const struct webhook_call *call = rollback->writing.failure.by.call;
     const bool blocks_own_server = restores_server(step, call);
 
+    CHECK(rollback->writing.is_denied);
     for (uint32_t i = 0; i < rollback->plan.count; i++) {
         const struct rollback_step *other = &rollback->plan.steps[i];
 
-        if (changes_rule(other, call, rollback->writing.failure.message) ||
+        if (changes_rule(other, &rollback->writing.failure) ||
             (!blocks_own_server && restores_server(other, call))) {
             return true;
         }
@@ -156,7 +132,7 @@ void exchange_rollback_fail_step(
     const bool has_choice = !rollback->options.is_exact && rollback->changes.type == DOC_NULL;
 
     /* A webhook's server starts, and quota is freed, some time after the entry before. */
-    if (err == ERR_FORBIDDEN && (!writing->is_denied || find_call(writing) != NULL) &&
+    if (err == ERR_FORBIDDEN && (!writing->is_denied || writing->failure.by.call != NULL) &&
         exchange_rollback_respond_waiting(exchange, step, writing->failure.message)) {
         return;
     }

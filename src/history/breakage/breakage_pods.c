@@ -216,7 +216,7 @@ static struct doc check_admission(
     pod = make_pod(&writing.tree, workload);
     err = writing.tree.err != ERR_OK ? writing.tree.err
                                      : writing_create(&writing, builtin_kind(KIND_POD), &pod);
-    if (err == ERR_FORBIDDEN && text_contains(writing.failure.message, "exceeded quota")) {
+    if (err == ERR_FORBIDDEN && writing.failure.by.is_quota) {
         incidents_seek(
             &cursor, view_map(state->view), KIND_RESOURCE_QUOTA, workload->pod.namespace->name);
         while ((quota = incidents_next(&cursor)) != NULL) {

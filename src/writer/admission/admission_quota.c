@@ -370,6 +370,7 @@ static enum err check_left(struct writing *writing, const struct schema_kind *ki
     struct tree *tree = &writing->tree;
     struct doc requested = doc_text(""), used = doc_text(""), hard = doc_text("");
     bool is_any = false;
+    enum err err;
 
     for (uint32_t i = 0; i < quota->lines_count; i++) {
         struct admission_quota_line *line = &quota->lines[i];
@@ -383,13 +384,16 @@ static enum err check_left(struct writing *writing, const struct schema_kind *ki
             is_any = true;
         }
     }
-    return !is_any ? ERR_OK
-                   : refuse(writing, kind, object,
-                         text_format(writing->source.arena,
-                             "exceeded quota: %.*s, requested: %.*s, used: %.*s, limited: %.*s",
-                             TEXT_OF(GET_TEXT(&quota->doc, ResourceQuota.metadata.name)),
-                             TEXT_OF(doc_bytes(&requested)), TEXT_OF(doc_bytes(&used)),
-                             TEXT_OF(doc_bytes(&hard))));
+    if (!is_any) {
+        return ERR_OK;
+    }
+    err = refuse(writing, kind, object,
+        text_format(writing->source.arena,
+            "exceeded quota: %.*s, requested: %.*s, used: %.*s, limited: %.*s",
+            TEXT_OF(GET_TEXT(&quota->doc, ResourceQuota.metadata.name)),
+            TEXT_OF(doc_bytes(&requested)), TEXT_OF(doc_bytes(&used)), TEXT_OF(doc_bytes(&hard))));
+    writing->failure.by.is_quota = true;
+    return err;
 }
 
 /* -- The command ------------------------------------------------------------------------------- */

@@ -433,8 +433,9 @@ static enum err guard_namespace(const struct admission_chain *chain)
     return object == NULL ? ERR_OK : writing_guard(writing, &key, object_revision(object));
 }
 
-static enum err call_webhook(
-    struct admission_chain *chain, const struct webhook *webhook, uint32_t index)
+/* Sets `out_refusal` if the webhook denied the request or did not answer. */
+static enum err call_webhook(struct admission_chain *chain, const struct webhook *webhook,
+    uint32_t index, const struct webhook_call **out_refusal)
 {
     struct invocation invocation = {
         .chain = chain, .arena = chain->writing->source.arena, .webhook = webhook, .index = index};
@@ -461,6 +462,7 @@ static enum err call_webhook(
     if (err != ERR_OK) {
         return err;
     }
+    *out_refusal = call->outcome != WEBHOOK_ALLOWED ? call : NULL;
     if (call->outcome == WEBHOOK_DENIED) {
         return deny(&invocation, buffer_bytes(&call->result));
     }
@@ -480,14 +482,19 @@ static enum err call_webhook(
 static enum err invoke(struct admission_chain *chain, const struct webhook *webhook, uint32_t index)
 {
     struct writing *writing = chain->writing;
-    enum err err = call_webhook(chain, webhook, index);
+    const struct webhook_call *refusal = NULL;
+    enum err err = call_webhook(chain, webhook, index, &refusal);
 
-    if (err == ERR_FORBIDDEN && writing->source.caller.is_recorded &&
-        admission_chain_is_encrypted(chain)) {
+    if (err != ERR_FORBIDDEN) {
+        return err;
+    }
+    if (writing->source.caller.is_recorded && admission_chain_is_encrypted(chain)) {
         writing->failure = failure_make(writing->source.arena, writing->failure.code, "",
             "admission webhook \"%.*s\" failed or denied the request: " ADMISSION_WITHHELD,
             TEXT_OF(webhook->target.name));
     }
+    writing->failure.by.configuration = webhook->target.owner;
+    writing->failure.by.call = refusal;
     return err;
 }
 

@@ -52,6 +52,7 @@ enum err admission_policy_deny(
     } codes[] = {{"Invalid", 422}, {"Forbidden", 403}, {"RequestEntityTooLarge", 413}};
     struct writing *writing = call->chain->writing;
     struct arena *arena = writing->source.arena;
+    const struct bytes binding = call->binding != NULL ? call->binding->name : bytes_of_string("");
     struct failure_cause *cause;
     size_t chosen = 0;
 
@@ -63,8 +64,7 @@ enum err admission_policy_deny(
     }
     message = text_format(arena, "%s '%.*s'%s%.*s%s denied request: %.*s",
         call->is_mutating ? "policy" : "ValidatingAdmissionPolicy", TEXT_OF(call->policy->name),
-        call->binding != NULL ? " with binding '" : "",
-        TEXT_OF(call->binding != NULL ? call->binding->name : bytes_of_string("")),
+        call->binding != NULL ? " with binding '" : "", TEXT_OF(binding),
         call->binding != NULL ? "'" : "", TEXT_OF(message));
     for (size_t i = 0; i < sizeof codes / sizeof codes[0]; i++) {
         chosen = text_is(reason, codes[i].reason) ? i : chosen;
@@ -72,6 +72,8 @@ enum err admission_policy_deny(
     writing->is_denied = true;
     writing->failure =
         failure_forbidden(arena, call->chain->request.resource, name_of(call->chain), message);
+    writing->failure.by.policy = call->policy->name;
+    writing->failure.by.binding = binding;
     if (call->is_mutating) {
         writing->failure.message = message;
     } else {

@@ -130,6 +130,36 @@ TEST_WITH(a_policy_with_a_similar_name_repairs_nothing, setup, teardown)
     rollback_rig_ask("\"ifTooLarge\":\"split\"", 422);
 }
 
+TEST_WITH(a_policy_that_a_message_quotes_repairs_nothing, setup, teardown)
+{
+    add_policy();
+    rollback_rig_patch("validatingadmissionpolicies/never",
+        "{\"spec\":{\"validations\":[{\"expression\":\"false\",\"message\":\"see 'other'\"}]}}");
+    delete_maps();
+    rollback_rig_create("validatingadmissionpolicies/other", never);
+    rollback_rig_ask(SEQUENCE, 422);
+    assert_says("see 'other'", true);
+    assert_says("would be refused", false);
+}
+
+TEST_WITH(a_new_policy_or_binding_that_refuses_is_removed_first, setup, teardown)
+{
+    static const char binding[] = "spec: {policyName: never, validationActions: [Deny]}";
+
+    rollback_rig_create("validatingadmissionpolicybindings/old", binding);
+    delete_maps();
+    rollback_rig_create("validatingadmissionpolicies/never", never);
+    rollback_rig_ask(SEQUENCE, 200);
+    assert_says("\"entries\":2", true);
+    rollback_rig_delete("validatingadmissionpolicybindings/old");
+    rollback_rig_create("configmaps/c", "");
+    rollback_rig_mark();
+    rollback_rig_delete("configmaps/c");
+    rollback_rig_create("validatingadmissionpolicybindings/new", binding);
+    rollback_rig_ask(SEQUENCE, 200);
+    assert_says("\"entries\":2", true);
+}
+
 TEST_WITH(a_built_in_refusal_advises_leaving_the_object_out, setup, teardown)
 {
     rollback_rig_create("limitranges/small", "spec: {limits: [{type: Pod, max: {cpu: '1'}}]}");
