@@ -2,6 +2,7 @@
 #include "cli/service/server_user_linux.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,6 +28,12 @@ bool server_user_load(void)
 
     env_posix_user_set(is_found ? &user : NULL);
     return is_found;
+}
+
+void server_user_ignore_interrupts(void)
+{
+    (void)signal(SIGINT, SIG_IGN);
+    (void)signal(SIGHUP, SIG_IGN);
 }
 
 enum err server_user_create(struct env *env, struct error *error)

@@ -20,6 +20,9 @@
  * now on (base/env_posix_user.h). Returns whether it does. */
 bool server_user_load(void);
 
+/* Keep Ctrl-C and a closed terminal from ending a switch while the server is stopped. */
+void server_user_ignore_interrupts(void);
+
 /* Create the user if it is missing. */
 MUST_USE enum err server_user_create(struct env *env, struct error *error);
 

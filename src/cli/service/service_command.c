@@ -2,7 +2,6 @@
 /*
  * reckon service: switches reckon-server.service between root and its own user.
  */
-#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -144,9 +143,7 @@ static enum err switch_user(
         printf("dry run: nothing was changed\n");
         return ERR_OK;
     }
-    /* An interruption would leave the server stopped. */
-    (void)signal(SIGINT, SIG_IGN);
-    (void)signal(SIGHUP, SIG_IGN);
+    server_user_ignore_interrupts();
     TRY(server_user_create(service.env, error));
     if (service.has_systemd) {
         TRY(service_setup_stop(&service.server, error));
