@@ -4,6 +4,7 @@
  * and then removes its finalizer. It also rewrites a CRD whose names were in conflict, which
  * accepts them if they have become free (writer/custom/crd_status.h).
  */
+#include "base/pack.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -24,21 +25,40 @@ static bool is_being_deleted(const struct object *object)
     return object_peek_has(object, "metadata", "deletionTimestamp");
 }
 
+static struct bytes member_of(struct bytes packed, const char *key)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, packed);
+    return pack_enter(&reader, key) ? pack_read_value(&reader) : bytes_of(NULL, 0);
+}
+
+/* The requested and the accepted names may be in a different order. */
 static bool has_conflict(const struct object *definition)
 {
-    return !bytes_are_equal(object_peek_value(definition, "spec", "names"),
-        object_peek_value(definition, "status", "acceptedNames"));
+    static const char *const names[] = {
+        "plural", "singular", "shortNames", "kind", "listKind", "categories"};
+    struct bytes requested = object_peek_value(definition, "spec", "names");
+    struct bytes accepted = object_peek_value(definition, "status", "acceptedNames");
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (!bytes_are_equal(member_of(requested, names[i]), member_of(accepted, names[i]))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void enqueue_conflicts(
     const struct object *changed, const struct view *view, struct reactor_touch *touch)
 {
     struct bytes group = object_peek_text(changed, "spec", "group");
-    const struct object *definition;
+    struct object *definition;
     struct registry_walk walk;
 
     registry_walk_init(&walk, view, group);
     while ((definition = view_list_next(&walk.list)) != NULL) {
+        object_peek_prepare(definition); /* Or each walk would step over its schemas. */
         if (bytes_are_equal(object_peek_text(definition, "spec", "group"), group) &&
             has_conflict(definition)) {
             reactor_touch(touch, object_key_encoded(definition));
