@@ -2,8 +2,11 @@
 /* Finds the policies, bindings and parameters that apply to a request. */
 #include "writer/admission/policy/admission_policy_impl.h"
 
+#include <stdlib.h>
+
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -336,23 +339,86 @@ static enum err compiled(
     return ERR_OK;
 }
 
-static enum err try_bindings(struct policy_call *call, const struct object *stored)
+/* The bindings of one request, sorted by their policy's name and then by their own. */
+struct bindings {
+    struct binding {
+        struct bytes policy;
+        uint64_t position; /* Among all bindings, by name. */
+        const struct admission_policy *compiled;
+    } * items; /* NULL until a policy matches. */
+    size_t count;
+};
+
+static void bindings_deinit(struct bindings *bindings)
+{
+    free(bindings->items);
+}
+
+static int compare_bindings(const void *left, const void *right)
+{
+    const struct binding *a = left, *b = right;
+    int order = bytes_compare(a->policy, b->policy);
+
+    return order != 0 ? order : (a->position > b->position) - (a->position < b->position);
+}
+
+static enum err load_bindings(const struct policy_call *call, struct bindings *bindings)
 {
     enum builtin kind = call->is_mutating ? KIND_MUTATING_ADMISSION_POLICY_BINDING
                                           : KIND_VALIDATING_ADMISSION_POLICY_BINDING;
-    struct meter *meter = call->chain->writing->source.meter;
-    enum err result = ERR_OK, err = ERR_OK;
     struct object *object;
     struct view_list list;
 
     admission_chain_list(call->chain->writing->source.view, builtin_kind(kind)->plural, &list);
-    while (should_continue(call, &result, err) && (object = view_list_next(&list)) != NULL) {
-        err = compiled(object, kind, &call->binding);
-        if (err == ERR_OK && bytes_are_equal(GET_TEXT(call->binding->spec,
-                                                 ValidatingAdmissionPolicyBindingSpec.policyName),
-                                 call->policy->name)) {
-            err = try_binding(call, stored);
+    bindings->items = calloc(list.left + 1, sizeof *bindings->items);
+    if (bindings->items == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        struct binding *binding = &bindings->items[bindings->count];
+
+        TRY(compiled(object, kind, &binding->compiled));
+        binding->policy =
+            GET_TEXT(binding->compiled->spec, ValidatingAdmissionPolicyBindingSpec.policyName);
+        binding->position = bindings->count++;
+    }
+    qsort(bindings->items, bindings->count, sizeof *bindings->items, compare_bindings);
+    return ERR_OK;
+}
+
+/* The position of the policy's first binding, or where that would be. */
+static size_t find_binding(const struct bindings *bindings, struct bytes policy)
+{
+    size_t low = 0, high = bindings->count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (bytes_compare(bindings->items[middle].policy, policy) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
         }
+    }
+    return low;
+}
+
+static enum err try_bindings(
+    struct policy_call *call, const struct object *stored, struct bindings *bindings)
+{
+    struct meter *meter = call->chain->writing->source.meter;
+    struct bytes name = call->policy->name;
+    enum err result = ERR_OK, err = ERR_OK;
+
+    if (bindings->items == NULL) {
+        TRY(load_bindings(call, bindings));
+    }
+    for (size_t i = find_binding(bindings, name);
+         should_continue(call, &result, err) && i < bindings->count &&
+         bytes_are_equal(bindings->items[i].policy, name);
+         i++) {
+        call->binding = bindings->items[i].compiled;
+        err = try_binding(call, stored);
     }
     publish_annotations(call);
     if (meter_is_stopped(meter)) {
@@ -366,6 +432,7 @@ enum err admission_policy_dispatch(struct policy_call *call)
 {
     enum builtin kind =
         call->is_mutating ? KIND_MUTATING_ADMISSION_POLICY : KIND_VALIDATING_ADMISSION_POLICY;
+    AUTO(bindings_deinit) struct bindings bindings = {0};
     enum err result = ERR_OK, err = ERR_OK;
     struct object *object;
     struct view_list list;
@@ -377,7 +444,7 @@ enum err admission_policy_dispatch(struct policy_call *call)
             err = admission_match_test(&call->policy->match, call->chain, &call->resource);
         }
         if (err == ERR_OK && call->resource != NULL) {
-            err = try_bindings(call, object);
+            err = try_bindings(call, object, &bindings);
         }
     }
     return result;
