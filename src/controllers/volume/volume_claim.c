@@ -3,7 +3,10 @@
 
 #include <stdlib.h>
 
+#include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
+#include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "schema/builtin.h"
@@ -203,12 +206,27 @@ bool volume_claim_allows(const struct volume_claim *claim, const struct doc *lab
 
 /* -- Candidate volumes ------------------------------------------------------------------------- */
 
-/* A cheap pre-filter that does not decode the volume. */
-static bool may_match(const struct object *object, const struct volume_claim *claim)
+/* The name in the volume's claimRef, or empty. */
+static struct bytes holder_name(const struct object *volume)
 {
-    struct bytes class = object_peek_text(object, "spec", "storageClassName");
+    struct pack_reader reader;
 
-    return (bytes_are_equal(class, claim->class) || object_peek_has(object, "spec", "claimRef") ||
+    pack_reader_init(&reader, object_peek_value(volume, "spec", "claimRef"));
+    return pack_enter(&reader, "name") && pack_reader_next(&reader) == PACK_STR
+               ? pack_read_str(&reader, SIZE_MAX)
+               : bytes_of(NULL, 0);
+}
+
+/* A cheap pre-filter that does not decode the volume. */
+static bool may_match(const struct object *object, const struct volume_claim *claim, bool is_meant)
+{
+    struct bytes holder = holder_name(object), class;
+
+    if ((is_meant || holder.size > 0) && !bytes_are_equal(holder, claim->name)) {
+        return false;
+    }
+    class = object_peek_text(object, "spec", "storageClassName");
+    return (bytes_are_equal(class, claim->class) || holder.size > 0 ||
                (class.size == 0 && object_peek_has(object, "metadata", "annotations"))) &&
            !text_is(object_peek_text(object, "status", "phase"), "Bound") &&
            !object_peek_has(object, "metadata", "deletionTimestamp") &&
@@ -222,60 +240,67 @@ static int by_merit(const void *left, const void *right)
 
     return a->is_meant != b->is_meant ? (a->is_meant ? -1 : 1)
            : order != 0               ? order
-                        : bytes_compare(GET_TEXT(&a->volume, PersistentVolume.metadata.name),
-                              GET_TEXT(&b->volume, PersistentVolume.metadata.name));
+                                      : bytes_compare(a->name, b->name);
 }
 
-static enum err add_offer(const struct object *object, const struct volume_claim *claim,
-    struct arena *arena, struct volume_claim_offer *offers, uint32_t *count)
+/* ERR_INVALID if the volume does not match the claim. */
+static enum err read_offer(const struct object *object, const struct volume_claim *claim,
+    struct arena *arena, struct volume_claim_offer *offer)
 {
-    struct volume_claim_offer *offer = &offers[*count];
     const struct doc *holder;
-    enum err err =
-        object_doc_of(object, builtin_kind(KIND_PERSISTENT_VOLUME), 0, arena, &offer->volume);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, builtin_kind(KIND_PERSISTENT_VOLUME), 0, arena, &offer->volume));
     holder = GET(&offer->volume, PersistentVolume.spec.claimRef);
     offer->is_meant = holder != NULL && volume_claim_matches_reference(claim, holder);
     if ((holder != NULL && !offer->is_meant) ||
         volume_claim_mismatch(claim, &offer->volume) != NULL ||
         (!offer->is_meant && !label_selector_matches(&claim->asked,
                                  GET(&offer->volume, PersistentVolume.metadata.labels)))) {
-        return ERR_OK;
+        return ERR_INVALID;
     }
+    offer->name = GET_TEXT(&offer->volume, PersistentVolume.metadata.name);
     offer->size = size_of(GET(&offer->volume, PersistentVolume.spec.capacity));
-    err = volume_claim_node_affinity(&offer->volume, arena, &offer->reach);
-    *count += err == ERR_OK;
-    return err == ERR_INVALID ? ERR_OK : err;
+    return volume_claim_node_affinity(&offer->volume, arena, &offer->reach);
 }
 
 enum err volume_claim_offers(const struct view *view, const struct volume_claim *claim,
-    struct arena *arena, struct volume_claim_offer **out_offers, uint32_t *out_count)
+    struct volume_claim_filter filter, struct arena *arena, struct volume_claim_offer **out_offers,
+    uint32_t *out_count)
 {
+    struct volume_claim_offer *offers = NULL;
+    uint32_t count = 0, capacity = 0;
     struct index_walk walk;
-    const struct object *object;
-    uint32_t most = 0, count = 0;
-    enum err err = ERR_OK;
+    struct object *object;
 
     lookup_walk(&walk, view, VALUE_INDEX_UNBOUND_VOLUMES);
     while ((object = index_walk_next(&walk)) != NULL) {
-        most += may_match(object, claim);
-    }
-    *out_count = 0;
-    *out_offers = arena_alloc_array(arena, most + 1, sizeof **out_offers);
-    if (*out_offers == NULL) {
-        return arena_refusal(arena, (most + 1) * sizeof **out_offers);
-    }
-    lookup_walk(&walk, view, VALUE_INDEX_UNBOUND_VOLUMES);
-    while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
-        err = may_match(object, claim) ? add_offer(object, claim, arena, *out_offers, &count)
-                                       : ERR_OK;
+        struct arena_mark mark;
+        enum err err;
+
+        object_peek_prepare(object); /* Each search reads it. */
+        if (!may_match(object, claim, filter.is_meant)) {
+            continue;
+        }
+        offers = arena_array_reserve(arena, offers, count, &capacity, sizeof *offers);
+        if (offers == NULL) {
+            return arena_refusal(arena, arena_array_next_capacity(capacity) * sizeof *offers);
+        }
+        mark = arena_mark(arena);
+        err = read_offer(object, claim, arena, &offers[count]);
+        if (err != ERR_OK && err != ERR_INVALID) {
+            return err;
+        }
+        if (err == ERR_OK &&
+            (filter.node == NULL || node_match_allows(&offers[count].reach, filter.node))) {
+            count++;
+        } else {
+            arena_release(arena, mark);
+        }
     }
     if (count > 1) {
-        qsort(*out_offers, count, sizeof **out_offers, by_merit);
+        qsort(offers, count, sizeof *offers, by_merit);
     }
+    *out_offers = offers;
     *out_count = count;
-    return err;
+    return ERR_OK;
 }

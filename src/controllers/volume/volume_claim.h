@@ -47,9 +47,16 @@ struct volume_claim {
 /* A volume that matches a claim, with the nodes that can access it. */
 struct volume_claim_offer {
     struct doc volume;
+    struct bytes name;
     struct quantity size;
     struct node_match reach;
     bool is_meant; /* It is reserved for this claim. */
+};
+
+/* Which of the matching volumes a search returns. Zeroed: all of them. */
+struct volume_claim_filter {
+    const struct placement_node *node; /* Only those that this node can access. */
+    bool is_meant;                     /* Only those that are reserved for the claim. */
 };
 
 /* Read the claim. ERR_NO_MEMORY, ERR_TOO_BIG, ERR_CORRUPT. */
@@ -84,7 +91,8 @@ MUST_USE enum err volume_claim_node_affinity(
 
 /* The matching volumes: those reserved for the claim first, then the smallest. Errors as above. */
 MUST_USE enum err volume_claim_offers(const struct view *view, const struct volume_claim *claim,
-    struct arena *arena, struct volume_claim_offer **out_offers, uint32_t *out_count);
+    struct volume_claim_filter filter, struct arena *arena, struct volume_claim_offer **out_offers,
+    uint32_t *out_count);
 
 /* Whether the claim's StorageClass provisions volumes for a node with these labels. */
 bool volume_claim_allows(const struct volume_claim *claim, const struct doc *labels);

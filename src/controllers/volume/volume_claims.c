@@ -398,11 +398,13 @@ static enum err find_volume(struct pass *pass)
     if (pass->claim.volume.size > 0) {
         return bind_named(pass);
     }
-    err = volume_claim_offers(pass->input->view, &pass->claim, pass->input->arena, &offers, &count);
+    err = volume_claim_offers(pass->input->view, &pass->claim,
+        (struct volume_claim_filter){.is_meant = pass->claim.is_late}, pass->input->arena, &offers,
+        &count);
     if (err != ERR_OK) {
         return err;
     }
-    if (count > 0 && (offers[0].is_meant || !pass->claim.is_late)) {
+    if (count > 0) {
         return volume_binding_bind(pass->input, pass->reaction, &pass->claim, &offers[0].volume);
     }
     return pass->claim.is_late ? wait_for_pod(pass) : request_provisioning(pass);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/volume/volume_needs.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/auto.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/common/pod_shutdown.h"
 #include "controllers/lookup.h"
@@ -17,8 +19,14 @@
 #include "state/object_peek.h"
 
 #define NO_VOLUME "node(s) didn't find available persistent volumes to bind"
+#define HOST_LABEL "kubernetes.io/hostname"
 
 enum { NAMES_MEMORY_MAX = 64 << 20 };
+
+struct volume_host {
+    struct bytes name; /* The value of HOST_LABEL; empty if the volume requires no single one. */
+    uint32_t offer;
+};
 
 bool volume_needs_any(const struct doc *spec)
 {
@@ -137,20 +145,54 @@ static bool has_room(const struct volume_need *need, const struct placement_node
     return !need->has_rooms;
 }
 
+static struct bytes required_host(const struct node_match *reach)
+{
+    for (uint32_t i = 0; reach->required_count == 1 && i < reach->required->term.labels.count;
+         i++) {
+        const struct label_requirement *label = &reach->required->term.labels.items[i];
+
+        if (label->op == LABEL_IN && label->value_count == 1 && text_is(label->key, HOST_LABEL)) {
+            return label->values[0];
+        }
+    }
+    return bytes_of(NULL, 0);
+}
+
+static int compare_hosts(const void *left, const void *right)
+{
+    const struct volume_host *a = left, *b = right;
+    int order = bytes_compare(a->name, b->name);
+
+    return order != 0 ? order : (a->offer > b->offer) - (a->offer < b->offer);
+}
+
+/* With local disks, most offers are for other nodes, and a node must not have to try them all. */
+static enum err index_hosts(struct volume_need *need, struct arena *arena)
+{
+    need->hosts = arena_alloc_array(arena, need->offers_count, sizeof *need->hosts);
+    if (need->hosts == NULL) {
+        return arena_refusal(arena, need->offers_count * sizeof *need->hosts);
+    }
+    for (uint32_t i = 0; i < need->offers_count; i++) {
+        need->hosts[i] = (struct volume_host){required_host(&need->offers[i].reach), i};
+    }
+    qsort(need->hosts, need->offers_count, sizeof *need->hosts, compare_hosts);
+    return ERR_OK;
+}
+
 static enum err read_open(const struct view *view, struct arena *arena, struct volume_need *need,
     struct volume_needs *needs)
 {
     const struct doc *annotations = GET(&need->claim.doc, Object.metadata.annotations);
-    enum err err;
 
     if (!need->claim.is_late) {
         return refuse(needs, bytes_of_string(VOLUME_CLAIM_UNBOUND));
     }
     need->selected = tree_text(annotations, VOLUME_CLAIM_SELECTED_NODE);
-    err = read_capacities(view, arena, need);
-    return err == ERR_OK
-               ? volume_claim_offers(view, &need->claim, arena, &need->offers, &need->offers_count)
-               : err;
+    TRY(read_capacities(view, arena, need));
+    TRY(volume_claim_offers(view, &need->claim, (struct volume_claim_filter){.node = needs->node},
+        arena, &need->offers, &need->offers_count));
+    return index_hosts(need, arena);
 }
 
 static enum err read_bound(const struct view *view, struct arena *arena, struct volume_need *need,
@@ -342,14 +384,14 @@ enum err volume_needs_find_protector(const struct view *view, const struct objec
     return find_user(view, &query, arena, out_pod);
 }
 
-enum err volume_needs_read(const struct view *view, const struct object *pod, struct arena *arena,
-    struct volume_needs *out_needs)
+static enum err read_needs(const struct view *view, const struct object *pod,
+    const struct placement_node *node, struct arena *arena, struct volume_needs *out_needs)
 {
     struct object_key key = lookup_key(pod);
     struct volume_needs_names names;
     enum err err = volume_needs_names(pod, arena, &names);
 
-    *out_needs = (struct volume_needs){0};
+    *out_needs = (struct volume_needs){.node = node};
     if (err != ERR_OK) {
         return err;
     }
@@ -365,6 +407,12 @@ enum err volume_needs_read(const struct view *view, const struct object *pod, st
         err = read_claim(view, key.namespace, names.items[i], arena, out_needs);
     }
     return err;
+}
+
+enum err volume_needs_read(const struct view *view, const struct object *pod, struct arena *arena,
+    struct volume_needs *out_needs)
+{
+    return read_needs(view, pod, NULL, arena, out_needs);
 }
 
 /* -- Filtering nodes --------------------------------------------------------------------------- */
@@ -395,12 +443,8 @@ static bool is_decided(const struct reaction *reaction, enum builtin kind, const
 static bool is_taken(
     const struct assignment *assignment, uint32_t count, const struct volume_claim_offer *offer)
 {
-    struct bytes name = GET_TEXT(&offer->volume, PersistentVolume.metadata.name);
-
     for (uint32_t i = 0; i < count; i++) {
-        if (assignment->of[i] != NULL &&
-            bytes_are_equal(
-                name, GET_TEXT(&assignment->of[i]->volume, PersistentVolume.metadata.name))) {
+        if (assignment->of[i] != NULL && bytes_are_equal(offer->name, assignment->of[i]->name)) {
             return true;
         }
     }
@@ -418,10 +462,38 @@ static bool can_provision(const struct volume_claim *claim, const struct placeme
            volume_claim_allows(claim, node->labels);
 }
 
+/* The index of the best free offer that the node can access, among those that require `host`; the
+ * number of offers if there is none. */
+static uint32_t find_offer(const struct volume_need *need, struct bytes host,
+    const struct placement_node *node, const struct assignment *assignment, uint32_t assigned)
+{
+    uint32_t low = 0, high = need->offers_count;
+
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+
+        if (bytes_compare(need->hosts[middle].name, host) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    for (; low < need->offers_count && bytes_are_equal(need->hosts[low].name, host); low++) {
+        const struct volume_claim_offer *offer = &need->offers[need->hosts[low].offer];
+
+        if (node_match_allows(&offer->reach, node) && !is_taken(assignment, assigned, offer)) {
+            return need->hosts[low].offer;
+        }
+    }
+    return need->offers_count;
+}
+
 static const char *assign_one(const struct volume_needs *needs, uint32_t index,
     const struct placement_node *node, struct assignment *assignment)
 {
     const struct volume_need *need = &needs->items[index];
+    struct bytes host = tree_text(node->labels, HOST_LABEL);
+    uint32_t best;
 
     assignment->of[index] = NULL;
     if (need->claim.phase == VOLUME_CLAIM_BOUND) {
@@ -432,13 +504,15 @@ static const char *assign_one(const struct volume_needs *needs, uint32_t index,
                    ? NULL
                    : "node(s) had no available volume zone";
     }
-    for (uint32_t i = 0; i < need->offers_count; i++) {
-        const struct volume_claim_offer *offer = &need->offers[i];
+    best = find_offer(need, bytes_of(NULL, 0), node, assignment, index);
+    if (host.size > 0) {
+        uint32_t local = find_offer(need, host, node, assignment, index);
 
-        if (node_match_allows(&offer->reach, node) && !is_taken(assignment, index, offer)) {
-            assignment->of[index] = offer;
-            return NULL;
-        }
+        best = local < best ? local : best;
+    }
+    if (best < need->offers_count) {
+        assignment->of[index] = &need->offers[best];
+        return NULL;
     }
     if (!has_room(need, node)) {
         return "node(s) did not have enough free storage";
@@ -555,7 +629,7 @@ enum err volume_needs_settle(const struct reactor_input *input, struct reaction 
     struct volume_needs needs;
     struct assignment assignment = {.reaction = reaction};
     uint32_t before = reaction->decisions_count;
-    enum err err = volume_needs_read(input->view, pod, input->arena, &needs);
+    enum err err = read_needs(input->view, pod, node, input->arena, &needs);
 
     *out_is_waiting = err != ERR_OK || is_too_late(&needs, node, &assignment);
     for (uint32_t i = 0; err == ERR_OK && !*out_is_waiting && i < needs.count; i++) {

@@ -22,7 +22,8 @@ struct volume_need {
     const struct doc *labels;          /* Bound claim: those of its volume; may be NULL. */
     struct volume_claim_offer *offers; /* Unbound claim: the matching volumes. */
     uint32_t offers_count;
-    struct bytes selected; /* The node for which a volume was requested; empty: none. */
+    struct volume_host *hosts; /* The same, sorted by the only host that can access them. */
+    struct bytes selected;     /* The node for which a volume was requested; empty: none. */
     /* Unbound claim: selectors for the nodes on which the driver has capacity for a new volume. */
     struct label_selector *rooms;
     uint32_t rooms_count;
@@ -32,6 +33,7 @@ struct volume_need {
 struct volume_needs {
     struct volume_need *items;
     uint32_t count;
+    const struct placement_node *node; /* The only one that the offers are for; NULL: all. */
     struct bytes refusal; /* Why the pod cannot be scheduled at all yet; empty: it can. */
 };
 

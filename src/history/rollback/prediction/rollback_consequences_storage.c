@@ -288,7 +288,8 @@ static enum err check_candidates(const struct search *search, struct object *obj
 
     claim.volume = bytes_of(NULL, 0);
     if (err == ERR_OK) {
-        err = volume_claim_offers(search->outcome->planned, &claim, arena, &offers, &count);
+        err = volume_claim_offers(search->outcome->planned, &claim, (struct volume_claim_filter){0},
+            arena, &offers, &count);
     }
     for (uint32_t i = 0; err == ERR_OK && i < count && !offers[0].is_meant; i++) {
         const struct object *volume = get_global(search->outcome->planned, VOLUMES,

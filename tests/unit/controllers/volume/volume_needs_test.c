@@ -173,3 +173,46 @@ TEST_WITH(provisioning_respects_storage_capacity, setup, teardown)
     volume_rig_pod(&rig, "q", "small", "");
     assert_true(has_selected("small", "n2"));
 }
+
+static void put_disk(const char *name, const char *size, const char *requirement)
+{
+    crew_rig_put(&rig,
+        (const char *)text_format(&rig.arena,
+            "{apiVersion: v1, kind: PersistentVolume, metadata: {name: %s}, spec: {accessModes: "
+            "[ReadWriteOnce], storageClassName: outside, capacity: {storage: %s}, local: {path: "
+            "/d}, "
+            "nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: "
+            "kubernetes.io/hostname, %s}]}]}}}}",
+            name, size, requirement)
+            .base);
+}
+
+TEST_WITH(a_claim_gets_the_smallest_volume_that_its_node_can_access, setup, teardown)
+{
+    static const char *const order[] = {"local-small", "shared", "local-large", "not-n1"};
+
+    put_disk("elsewhere", "1Gi", "operator: In, values: [n1]");
+    put_disk("not-n2", "1Gi", "operator: NotIn, values: [n2]");
+    put_disk("not-n1", "5Gi", "operator: NotIn, values: [n1]");
+    put_disk("local-large", "4Gi", "operator: In, values: [n2]");
+    put_disk("shared", "3Gi", "operator: In, values: [n1, n2]");
+    put_disk("local-small", "2Gi", "operator: In, values: [n2]");
+    for (size_t i = 0; i < sizeof order / sizeof order[0]; i++) {
+        volume_rig_claim(&rig, order[i], "outside", "1Gi");
+        volume_rig_pod(&rig, order[i], order[i], ", nodeSelector: {kubernetes.io/hostname: n2}");
+        volume_rig_assert(&rig, "persistentvolumeclaims", order[i], "spec.volumeName", order[i]);
+    }
+}
+
+TEST_WITH(a_reserved_volume_is_bound_without_a_pod, setup, teardown)
+{
+    volume_rig_volume(&rig, "free", "outside", "1Gi");
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: PersistentVolume, metadata: {name: kept}, spec: {accessModes: "
+        "[ReadWriteOnce], storageClassName: shelf, capacity: {storage: 2Gi}, hostPath: {path: /d}, "
+        "claimRef: {namespace: default, name: mine}}}");
+    volume_rig_claim(&rig, "other", "outside", "1Gi");
+    volume_rig_claim(&rig, "mine", "outside", "1Gi");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "other", "spec.volumeName", "");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "mine", "spec.volumeName", "kept");
+}
