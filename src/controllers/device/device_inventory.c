@@ -8,6 +8,7 @@
 #include "controllers/lookup/lookup_view.h"
 #include "schema/field/field.h"
 #include "schema/places.h"
+#include "state/object_peek.h"
 #include "writer/device/device_selector.h"
 
 enum { ENTRIES_MAX = 1 << 16, STEPS_PER_EVALUATION = 32 };
@@ -175,10 +176,8 @@ static void mark_allocated(struct tree *tree, const struct view *view, struct pl
 {
     static const struct pick of_devices[] = {{"results", NULL}, {NULL, NULL}};
     static const struct pick allocation[] = {{"devices", of_devices}, {NULL, NULL}};
-    static const struct pick status[] = {{"allocation", allocation}, {NULL, NULL}};
-    static const struct pick fields[] = {{"status", status}, {NULL, NULL}};
     struct arena_mark mark = arena_mark(tree->arena);
-    const struct object *claim;
+    struct object *claim;
     struct view_list list;
 
     lookup_list_all(&list, view, KIND_RESOURCE_CLAIM);
@@ -186,10 +185,13 @@ static void mark_allocated(struct tree *tree, const struct view *view, struct pl
         const struct doc *results;
         struct doc doc = doc_object();
 
-        tree->err = pick_read(object_body(claim), fields, tree->arena, &doc);
-        results = tree->err == ERR_OK
-                      ? GET(&doc, ResourceResourceClaim.status.allocation.devices.results)
-                      : NULL;
+        object_peek_prepare(claim); /* Each pass reads it, and so does admission. */
+        if (!object_peek_has(claim, "status", "allocation")) {
+            continue;
+        }
+        tree->err = pick_read(
+            object_peek_value(claim, "status", "allocation"), allocation, tree->arena, &doc);
+        results = tree->err == ERR_OK ? GET(&doc, AllocationResult.devices.results) : NULL;
         FOR_EACH (result, results) {
             uint32_t number = places_first(
                 names, name_of(tree, GET_TEXT(result, DeviceRequestAllocationResult.driver),
