@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/siphash.h"
+#include "base/try.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
@@ -281,11 +282,33 @@ static void set_image_size(struct placement_image *image, uint32_t position, int
     image->sizes[position] = size;
 }
 
+static void drop_images(struct node_cache *cache)
+{
+    arena_reset(&cache->image_tables);
+    cache->images_count = 0;
+}
+
+/* Move the sizes to the nodes' new positions. `origins` has the old one of each of `count` nodes,
+ * or PLACEMENT_NOWHERE, and `scratch` has room for the old sizes. */
+static void move_images(
+    struct node_cache *cache, const uint32_t *origins, uint32_t count, int64_t *scratch)
+{
+    for (uint32_t i = 0; i < cache->images_count; i++) {
+        struct placement_image *image = &cache->images[i];
+
+        memcpy(scratch, image->sizes, cache->count * sizeof *scratch);
+        image->count = 0;
+        for (uint32_t k = 0; k < count; k++) {
+            image->sizes[k] = origins[k] == PLACEMENT_NOWHERE ? 0 : scratch[origins[k]];
+            image->count += image->sizes[k] > 0;
+        }
+    }
+}
+
 enum err node_cache_image(
     struct node_cache *cache, struct bytes name, const struct placement_image **out_image)
 {
     struct placement_image *image;
-    struct bytes copy;
 
     for (uint32_t i = 0; i < cache->images_count; i++) {
         if (bytes_are_equal(cache->images[i].name, name)) {
@@ -294,19 +317,15 @@ enum err node_cache_image(
         }
     }
     if (cache->images_count == NODE_CACHE_IMAGES_MAX) {
-        cache->images_count = 0;
-        arena_reset(&cache->image_names);
+        drop_images(cache);
     }
     image = &cache->images[cache->images_count];
-    copy = bytes_of(arena_copy(&cache->image_names, name), name.size);
-    if (image->sizes == NULL) {
-        image->sizes = arena_alloc_array(&cache->tables, cache->count, sizeof *image->sizes);
+    *image = (struct placement_image){
+        .name = bytes_of(arena_copy(&cache->image_tables, name), name.size),
+        .sizes = arena_alloc_array(&cache->image_tables, cache->capacity, sizeof *image->sizes)};
+    if (image->name.base == NULL || image->sizes == NULL) {
+        return arena_refusal(&cache->image_tables, cache->capacity * sizeof *image->sizes);
     }
-    if (copy.base == NULL || image->sizes == NULL) {
-        return arena_refusal(&cache->tables, cache->count * sizeof *image->sizes);
-    }
-    image->name = copy;
-    image->count = 0;
     memset(image->sizes, 0, cache->count * sizeof *image->sizes);
     for (uint32_t i = 0; i < cache->count; i++) {
         set_image_size(image, i, size_on(&cache->nodes[i], name));
@@ -318,12 +337,10 @@ enum err node_cache_image(
 
 /* -- Refresh ----------------------------------------------------------------------------------- */
 
-static void drop_tables(struct node_cache *cache)
+static void drop_topologies(struct node_cache *cache)
 {
     arena_reset(&cache->tables);
-    arena_reset(&cache->image_names);
-    memset(cache->images, 0, sizeof cache->images);
-    cache->topologies_count = cache->images_count = 0;
+    cache->topologies_count = 0;
 }
 
 static void forget_all(struct node_cache *cache)
@@ -332,7 +349,8 @@ static void forget_all(struct node_cache *cache)
         drop_node(cache, &cache->nodes[i]);
     }
     cache->count = 0;
-    drop_tables(cache);
+    drop_topologies(cache);
+    drop_images(cache);
     arena_reset(&cache->texts);
     memset(cache->sharers, 0, sizeof cache->sharers);
     begin_resources(cache);
@@ -375,6 +393,7 @@ static enum err make_room(struct node_cache *cache, uint64_t count)
         return ERR_NO_MEMORY;
     }
     cache->capacity = capacity;
+    drop_images(cache);
     return ERR_OK;
 }
 
@@ -382,20 +401,23 @@ static enum err make_room(struct node_cache *cache, uint64_t count)
 static enum err refresh_list(
     struct node_cache *cache, struct object_map_cursor cursor, uint64_t count)
 {
+    AUTO(arena_deinit) struct arena arena = {.size_max = TABLES_MAX};
     struct placement_node *before;
-    enum err err;
-    uint32_t next = 0;
+    uint32_t *origins, next = 0;
+    int64_t *scratch;
 
     if (is_same_list(cache, cursor, count)) {
         return ERR_OK;
     }
-    drop_tables(cache);
+    drop_topologies(cache);
     cache->changes++;
     cache->node_changes++;
     cache->openings++;
-    err = make_room(cache, count);
-    if (err != ERR_OK) {
-        return err;
+    TRY(make_room(cache, count));
+    origins = arena_alloc_array(&arena, count, sizeof *origins);
+    scratch = arena_alloc_array(&arena, cache->count, sizeof *scratch);
+    if (origins == NULL || scratch == NULL) {
+        return ERR_NO_MEMORY;
     }
     before = cache->nodes;
     for (uint32_t i = 0; i < count; i++) {
@@ -405,8 +427,10 @@ static enum err refresh_list(
             drop_node(cache, &before[next++]);
         }
         if (next < cache->count && by_key(before[next].object, object) == 0) {
+            origins[i] = next;
             cache->spare[i] = before[next++];
         } else {
+            origins[i] = PLACEMENT_NOWHERE;
             cache->spare[i] = (struct placement_node){0};
             arena_init(&cache->spare[i].arena, NODE_MAX);
         }
@@ -414,6 +438,7 @@ static enum err refresh_list(
     while (next < cache->count) {
         drop_node(cache, &before[next++]);
     }
+    move_images(cache, origins, (uint32_t)count, scratch);
     cache->nodes = cache->spare;
     cache->spare = before;
     cache->count = (uint32_t)count;
@@ -443,7 +468,7 @@ static enum err refresh_node(struct node_cache *cache, uint32_t position, struct
         cache->openings++;
     }
     if (is_moved) {
-        drop_tables(cache);
+        drop_topologies(cache);
     }
     for (uint32_t i = 0; i < cache->images_count && err == ERR_OK; i++) {
         set_image_size(&cache->images[i], position, size_on(node, cache->images[i].name));
@@ -530,7 +555,7 @@ enum err node_cache_refresh(struct node_cache *cache, const struct view *view)
         forget_all(cache);
     }
     if (cache->topologies_count == NODE_CACHE_TOPOLOGIES_MAX) {
-        drop_tables(cache);
+        drop_topologies(cache);
     }
     err = refresh(cache, view);
     if (err == ERR_OK && cache->is_stale) {
@@ -574,7 +599,7 @@ struct node_cache *node_cache_create(void)
     }
     arena_init(&cache->texts, TEXTS_MAX);
     arena_init(&cache->tables, TABLES_MAX);
-    arena_init(&cache->image_names, TABLES_MAX);
+    arena_init(&cache->image_tables, TABLES_MAX);
     begin_resources(cache);
     cache->constrained_kins.is_constrained = true;
     return cache;
@@ -593,7 +618,7 @@ void node_cache_destroy(struct node_cache **pointer)
     kin_table_deinit(&cache->all_kins);
     arena_deinit(&cache->texts);
     arena_deinit(&cache->tables);
-    arena_deinit(&cache->image_names);
+    arena_deinit(&cache->image_tables);
     free(cache->nodes);
     free(cache->spare);
     free(cache);

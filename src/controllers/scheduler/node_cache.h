@@ -35,10 +35,10 @@ struct node_cache {
     uint32_t topologies_count;
     struct placement_image images[NODE_CACHE_IMAGES_MAX];
     uint32_t images_count;
-    struct arena texts;       /* Names of resources. */
-    struct arena tables;      /* Holds the topology and image tables. */
-    struct arena image_names; /* Holds the image names, which can be many. */
-    bool is_stale;            /* A resource is no longer used by any node. */
+    struct arena texts;        /* Names of resources. */
+    struct arena tables;       /* Holds the topology tables. */
+    struct arena image_tables; /* Holds the image tables, each with room for `capacity` nodes. */
+    bool is_stale;             /* A resource is no longer used by any node. */
 };
 
 /* Returns NULL if out of memory. */

@@ -58,10 +58,10 @@ TEST(image_lookups_use_bounded_memory)
         assert_int_equal(node_cache_image(cache, bytes_of_string(name), &image), ERR_OK);
         assert_true(bytes_are_equal(image->name, bytes_of_string(name)));
         if (i == 2 * NODE_CACHE_IMAGES_MAX - 1) {
-            size = cache->tables.size + cache->image_names.size;
+            size = cache->tables.size + cache->image_tables.size;
         }
     }
-    assert_int_equal(cache->tables.size + cache->image_names.size, size);
+    assert_int_equal(cache->tables.size + cache->image_tables.size, size);
     scheduler_rig_deinit(&rig);
 }
 
@@ -212,5 +212,19 @@ TEST(the_cache_equals_a_fresh_read)
         }
         arena_reset(&rig.arena);
     }
+    scheduler_rig_deinit(&rig);
+}
+
+TEST(image_tables_are_kept_when_a_node_joins)
+{
+    AUTO(node_cache_destroy) struct node_cache *cache = node_cache_create();
+    struct scheduler_rig rig;
+
+    scheduler_rig_init(&rig, 1);
+    scheduler_rig_add_node(&rig, "n1", 1000, 1000, "", "");
+    assert_as_if_new(cache, &rig);
+    scheduler_rig_add_node(&rig, "n0", 1000, 1000, "", "");
+    refresh(cache, &rig);
+    assert_int_equal(cache->images_count, 1);
     scheduler_rig_deinit(&rig);
 }
