@@ -55,6 +55,47 @@ enum err owned_pods_find(struct owned_pods *out_pods, const struct owned_pods_qu
     return ERR_OK;
 }
 
+bool owned_pods_get(const struct view *view, const struct object *owner, struct bytes name,
+    struct owned_pod *out_pod)
+{
+    const struct object_key key = lookup_key_in(KIND_POD, lookup_key(owner).namespace, name);
+
+    out_pod->object = view_get(view, &key);
+    if (out_pod->object == NULL || !lookup_is_controlled_by(out_pod->object, owner)) {
+        return false;
+    }
+    pod_facts_read(out_pod->object, &out_pod->facts);
+    return true;
+}
+
+bool owned_pods_is_large(const struct view *view, const struct object *owner)
+{
+    struct index_walk walk;
+
+    value_index_walk(&walk, view, VALUE_INDEX_LARGE_OWNERS_BY_UID, lookup_key(owner).namespace,
+        lookup_uid(owner));
+    /* Of owners that share a UID, only the first gets the marks. */
+    return index_walk_next(&walk) == owner;
+}
+
+void owned_pods_enqueue_owner(const struct change *change, struct reactor_touch *touch)
+{
+    if (lookup_is_unchanged(change, "spec", NULL) &&
+        lookup_is_unchanged(change, "metadata", "deletionTimestamp") &&
+        bytes_are_equal(lookup_uid(change->before), lookup_uid(change->after))) {
+        reactor_touch(touch, change_key(change));
+    } else {
+        key_cache_drop(touch, change_key(change));
+    }
+}
+
+void owned_pods_mark_name(
+    const struct object *owner, const struct object *pod, struct reactor_touch *touch)
+{
+    key_cache_mark(
+        touch, object_key_encoded(owner), (struct key_cache_entry){.group = lookup_key(pod).name});
+}
+
 /* A pod belongs to the owner with the UID in its controller reference, whatever else that says. */
 static const struct object *find_large_owner(
     const struct view *view, const struct schema_kind *kind, const struct object *pod)

@@ -39,8 +39,22 @@ struct owned_pods_query {
 MUST_USE enum err owned_pods_find(struct owned_pods *out_pods, const struct owned_pods_query *query,
     struct tree *tree, struct reaction *reaction);
 
+/* Read the pod with this name. Returns false unless `owner` controls it. */
+bool owned_pods_get(const struct view *view, const struct object *owner, struct bytes name,
+    struct owned_pod *out_pod);
+
+/* Whether this is a large owner (state/value_index.h). Only those may have a cache. */
+bool owned_pods_is_large(const struct view *view, const struct object *owner);
+
+/* Enqueue a changed owner. Drop its cache if its spec has changed, or it is being deleted. */
+void owned_pods_enqueue_owner(const struct change *change, struct reactor_touch *touch);
+
 /* Adds a pod to the marks in its owner's cache (cache/key_cache.h). */
 typedef void (*owned_pods_mark_fn)(
+    const struct object *owner, const struct object *pod, struct reactor_touch *touch);
+
+/* An owned_pods_mark_fn whose mark has the pod's name as its group. */
+void owned_pods_mark_name(
     const struct object *owner, const struct object *pod, struct reactor_touch *touch);
 
 /* Call `mark` for both versions of a changed pod, if their controller is a large owner of `kind`

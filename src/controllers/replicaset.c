@@ -91,13 +91,6 @@ static bool keeps_cache(const struct change *change)
            lookup_is_unchanged(change, "spec", "minReadySeconds");
 }
 
-static void mark_pod(
-    const struct object *set, const struct object *pod, struct reactor_touch *touch)
-{
-    key_cache_mark(
-        touch, object_key_encoded(set), (struct key_cache_entry){.group = lookup_key(pod).name});
-}
-
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
@@ -108,7 +101,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     } else if (kind->builtin == KIND_POD && !is_binding(change)) {
         claims_touch(change, builtin_kind(KIND_REPLICA_SET), view, touch);
         if (key_cache_is_used(reactor_touch_memory(touch))) {
-            owned_pods_mark(change, builtin_kind(KIND_REPLICA_SET), view, touch, mark_pod);
+            owned_pods_mark(
+                change, builtin_kind(KIND_REPLICA_SET), view, touch, owned_pods_mark_name);
         }
     }
 }
@@ -169,19 +163,6 @@ static enum table file_pod(
     return table;
 }
 
-/* Read the pod with this name. Returns false unless the set controls it. */
-static bool read_pod(const struct sync *sync, struct bytes name, struct owned_pod *out_pod)
-{
-    const struct object_key key = lookup_key_in(KIND_POD, sync->key.namespace, name);
-
-    out_pod->object = view_get(sync->input->view, &key);
-    if (out_pod->object == NULL || !lookup_is_controlled_by(out_pod->object, sync->object)) {
-        return false;
-    }
-    pod_facts_read(out_pod->object, &out_pod->facts);
-    return true;
-}
-
 /* Read the marked and the unsettled pods, and file those that are settled now. */
 static enum err read_changed(struct sync *sync, struct key_cache *cache)
 {
@@ -202,7 +183,7 @@ static enum err read_changed(struct sync *sync, struct key_cache *cache)
 
         key_cache_remove(cache, UNREADY, entry);
         key_cache_remove(cache, AVAILABLE, entry);
-        if (read_pod(sync, entry.group, pod)) {
+        if (owned_pods_get(sync->input->view, sync->object, entry.group, pod)) {
             owned.count += file_pod(sync, cache, pod) == UNSETTLED;
         }
         key_cache_remove(cache, KEY_CACHE_MARKED, entry);

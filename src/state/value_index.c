@@ -155,9 +155,18 @@ static void visit_large_owner(struct pass *pass)
         bytes_of(object_uid(pass->object), OBJECT_UID_SIZE));
 }
 
-static void visit_replica_set(struct pass *pass)
+static void visit_replicated(struct pass *pass)
 {
     if (object_peek_int(pass->object, "spec", "replicas") >= VALUE_INDEX_REPLICAS_MIN) {
+        visit_large_owner(pass);
+    }
+}
+
+/* The finished pods of a Job stay. */
+static void visit_job(struct pass *pass)
+{
+    if (object_peek_int(pass->object, "spec", "parallelism") >= VALUE_INDEX_REPLICAS_MIN ||
+        object_peek_int(pass->object, "spec", "completions") >= VALUE_INDEX_REPLICAS_MIN) {
         visit_large_owner(pass);
     }
 }
@@ -310,8 +319,10 @@ static visit_fn visitor_of(const struct object *object)
         {PREFIX("apiregistration.k8s.io\0apiservices"), visit_api_service},
         {PREFIX("apps\0controllerrevisions"), visit_revision},
         {PREFIX("apps\0daemonsets"), visit_large_owner},
-        {PREFIX("apps\0replicasets"), visit_replica_set},
+        {PREFIX("apps\0replicasets"), visit_replicated},
+        {PREFIX("apps\0statefulsets"), visit_replicated},
         {PREFIX("autoscaling\0horizontalpodautoscalers"), visit_autoscaler},
+        {PREFIX("batch\0jobs"), visit_job},
         {PREFIX("discovery.k8s.io\0endpointslices"), visit_slice},
         {PREFIX("rbac.authorization.k8s.io\0clusterroles"), visit_role}};
 #undef PREFIX

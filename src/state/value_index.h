@@ -41,7 +41,7 @@ enum value_index {
     VALUE_INDEX_ROLES_BY_SELECTOR
 };
 
-/* The large owners are the DaemonSets, and the ReplicaSets with at least this many replicas. */
+/* Large owners: DaemonSets, and ReplicaSets, StatefulSets and Jobs of this many pods or more. */
 #define VALUE_INDEX_REPLICAS_MIN 32
 
 #define VALUE_INDEX_NONE bytes_of(NULL, 0)

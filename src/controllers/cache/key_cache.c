@@ -85,6 +85,11 @@ static struct key_cache *find_cache(const struct caches *caches, struct bytes ke
     return caches == NULL ? NULL : map_get(&caches->by_key, key);
 }
 
+const struct key_cache *key_cache_get(const void *memory, struct bytes key)
+{
+    return find_cache(memory, key);
+}
+
 void key_cache_invalidate(void *memory, struct bytes key, const struct key_cache_entry *mark)
 {
     struct key_cache *cache = find_cache(memory, key);
@@ -215,19 +220,25 @@ void key_cache_remove(struct key_cache *cache, uint8_t table, struct key_cache_e
 
 void key_cache_add(struct key_cache *cache, uint8_t table, struct bytes group, int64_t delta)
 {
+    int64_t count = key_cache_counter(cache, table, group) + delta;
+    struct key_cache_entry entry = {.group = group, .value = bytes_of(&count, sizeof count)};
+
+    if (count == 0) {
+        key_cache_remove(cache, table, entry);
+    } else {
+        key_cache_put(cache, table, entry);
+    }
+}
+
+int64_t key_cache_counter(const struct key_cache *cache, uint8_t table, struct bytes group)
+{
     struct key_cache_entry entry;
     int64_t count = 0;
 
     if (key_cache_find(cache, table, group, &entry)) {
         memcpy(&count, entry.value.base, sizeof count);
     }
-    count += delta;
-    entry = (struct key_cache_entry){.group = group, .value = bytes_of(&count, sizeof count)};
-    if (count == 0) {
-        key_cache_remove(cache, table, entry);
-    } else {
-        key_cache_put(cache, table, entry);
-    }
+    return count;
 }
 
 bool key_cache_find(const struct key_cache *cache, uint8_t table, struct bytes group,
@@ -285,4 +296,56 @@ uint64_t key_cache_rank(const struct key_cache *cache, uint8_t table, struct byt
 
     return object_map_rank(&cache->entries, make_key(table, group, bytes_of(NULL, 0), &key)) -
            object_map_rank(&cache->entries, bytes_of(&table, 1));
+}
+
+/* -- Tables of numbers ------------------------------------------------------------------------- */
+
+static struct bytes make_number_key(
+    uint8_t table, uint64_t number, struct object_key_bytes *out_key)
+{
+    uint8_t group[KEY_CACHE_NUMBER_SIZE];
+
+    return make_key(table, key_cache_number(number, group), bytes_of(NULL, 0), out_key);
+}
+
+bool key_cache_find_from(
+    const struct key_cache *cache, uint8_t table, uint64_t from, struct key_cache_entry *out_entry)
+{
+    struct object_key_bytes key;
+
+    return seek(cache, make_number_key(table, from, &key), 1, out_entry);
+}
+
+uint64_t key_cache_count_range(
+    const struct key_cache *cache, uint8_t table, uint64_t from, uint64_t to)
+{
+    struct object_key_bytes begin, end;
+
+    return object_map_rank(&cache->entries, make_number_key(table, to, &end)) -
+           object_map_rank(&cache->entries, make_number_key(table, from, &begin));
+}
+
+static bool are_taken(
+    const struct key_cache *cache, uint8_t first, uint8_t last, uint64_t from, uint64_t count)
+{
+    uint64_t taken = 0;
+
+    for (unsigned table = first; table <= last; table++) {
+        taken += key_cache_count_range(cache, (uint8_t)table, from, from + count);
+    }
+    return taken == count;
+}
+
+uint64_t key_cache_next_free(
+    const struct key_cache *cache, uint8_t first, uint8_t last, uint64_t from)
+{
+    uint64_t step = 1;
+
+    for (; are_taken(cache, first, last, from, step); step *= 2) {
+        from += step;
+    }
+    for (step /= 2; step > 0; step /= 2) {
+        from += are_taken(cache, first, last, from, step) ? step : 0;
+    }
+    return from;
 }

@@ -43,6 +43,9 @@ struct key_cache_entry {
 /* The memory of the controller whose change handler runs, or NULL. Defined in crew_touch.c. */
 void *reactor_touch_memory(struct reactor_touch *touch);
 
+/* The cache of `key`, or NULL. */
+const struct key_cache *key_cache_get(const void *memory, struct bytes key);
+
 /* Add `mark` to the cache of `key`, if there is one. Without a mark, free the cache. */
 void key_cache_invalidate(void *memory, struct bytes key, const struct key_cache_entry *mark);
 
@@ -93,6 +96,9 @@ void key_cache_remove(struct key_cache *cache, uint8_t table, struct key_cache_e
 /* Add `delta` to the counter that is the group's only entry. The entry exists unless it is 0. */
 void key_cache_add(struct key_cache *cache, uint8_t table, struct bytes group, int64_t delta);
 
+/* The value of such a counter. */
+int64_t key_cache_counter(const struct key_cache *cache, uint8_t table, struct bytes group);
+
 /* Find the first entry of `group`. */
 bool key_cache_find(const struct key_cache *cache, uint8_t table, struct bytes group,
     struct key_cache_entry *out_entry);
@@ -110,5 +116,34 @@ uint64_t key_cache_count_group(const struct key_cache *cache, uint8_t table, str
 
 /* The number of entries in the groups that precede `group`. */
 uint64_t key_cache_rank(const struct key_cache *cache, uint8_t table, struct bytes group);
+
+/* -- For tables whose groups are numbers ------------------------------------------------------- */
+
+#define KEY_CACHE_NUMBER_SIZE 8
+
+static inline struct bytes key_cache_number(
+    uint64_t number, uint8_t out_group[KEY_CACHE_NUMBER_SIZE])
+{
+    bytes_put_key_u64(out_group, number);
+    return bytes_of(out_group, KEY_CACHE_NUMBER_SIZE);
+}
+
+static inline uint64_t key_cache_number_of(const struct key_cache_entry *entry)
+{
+    return bytes_get_key_u64(entry->group.base);
+}
+
+/* Find the first entry whose number is at least `from`. */
+bool key_cache_find_from(
+    const struct key_cache *cache, uint8_t table, uint64_t from, struct key_cache_entry *out_entry);
+
+/* The number of entries with a number in [from, to), where `from` is at most `to`. */
+uint64_t key_cache_count_range(
+    const struct key_cache *cache, uint8_t table, uint64_t from, uint64_t to);
+
+/* The first number from `from` on that none of the tables `first` to `last` has. Together they must
+ * have at most one entry for each number. */
+uint64_t key_cache_next_free(
+    const struct key_cache *cache, uint8_t first, uint8_t last, uint64_t from);
 
 #endif

@@ -57,13 +57,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     const struct schema_kind *own = builtin_kind(KIND_DAEMON_SET);
 
     if (kind->builtin == KIND_DAEMON_SET) {
-        if (lookup_is_unchanged(change, "spec", NULL) &&
-            lookup_is_unchanged(change, "metadata", "deletionTimestamp") &&
-            bytes_are_equal(lookup_uid(change->before), lookup_uid(change->after))) {
-            reactor_touch(touch, change_key(change));
-        } else {
-            key_cache_drop(touch, change_key(change));
-        }
+        owned_pods_enqueue_owner(change, touch);
     } else if (kind->builtin == KIND_CONTROLLER_REVISION) {
         template_history_enqueue(change, own, touch);
     } else if (kind->builtin == KIND_POD) {

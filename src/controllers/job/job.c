@@ -4,11 +4,13 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
 #include "controllers/owned_pods.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -75,12 +77,13 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     const struct view *view, struct reactor_touch *touch)
 {
     if (kind->builtin == KIND_JOB) {
-        reactor_touch(touch, change_key(change));
+        owned_pods_enqueue_owner(change, touch);
         if (change->after == NULL) {
             enqueue_orphans(change->before, view, touch);
         }
     } else if (kind->builtin == KIND_POD) {
         claims_touch(change, builtin_kind(KIND_JOB), view, touch);
+        job_cache_mark(change, view, touch);
         if (change->after != NULL && object_peek_has(change->after, "metadata", "finalizers")) {
             const struct object *job = find_job(change->after, view);
 
@@ -248,6 +251,49 @@ static enum err manage(struct job_pass *pass)
     return err == ERR_OK ? job_status_write(pass) : err;
 }
 
+/* `cache` may be NULL. */
+static enum err reconcile(struct job_pass *pass, const struct object *job, struct key_cache *cache)
+{
+    TRY(begin(pass));
+    TRY(cache == NULL ? job_count_read(pass, job) : job_count_read_cached(pass, job, cache));
+    /* Apply adoptions and releases first. They trigger another reconcile. */
+    if (pass->reaction->decisions_count > 0 || pass->needs_all) {
+        return ERR_OK;
+    }
+    if (HAS(&pass->job, Job.metadata.deletionTimestamp)) {
+        return release_all(pass);
+    }
+    return job_status_is(pass, "Complete") || job_status_is(pass, "Failed") ? expire(pass)
+                                                                            : manage(pass);
+}
+
+/* The cache does not know which active pods have the tracking finalizer. */
+static bool can_cache(const struct job_pass *pass, const struct object *job)
+{
+    return owned_pods_is_large(pass->input->view, job) &&
+           !HAS(&pass->job, Job.metadata.deletionTimestamp) &&
+           !condition_is_true(&pass->job, "Complete") && !condition_is_true(&pass->job, "Failed") &&
+           GET_COUNT(&pass->job, Job.status.uncountedTerminatedPods.failed) == 0 &&
+           GET_COUNT(&pass->job, Job.status.uncountedTerminatedPods.succeeded) == 0;
+}
+
+static enum err reconcile_with_cache(struct job_pass *pass, const struct object *job)
+{
+    struct key_cache *cache = key_cache_open(pass->input);
+    struct job_pass attempt = *pass;
+
+    if (cache == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    TRY(key_cache_close(pass->input, cache, reconcile(&attempt, job, cache)));
+    if (!attempt.needs_all) {
+        return ERR_OK;
+    }
+    pass->reaction->decisions_count = pass->reaction->events_count = 0;
+    pass->reaction->again_ms = 0;
+    return reconcile(pass, job, NULL);
+}
+
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct job_pass pass = {.input = input,
@@ -280,20 +326,15 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (manager.size > 0 && !text_is(manager, OWN_NAME)) {
         return expire_foreign(&pass);
     }
-    err = begin(&pass);
-    if (err == ERR_OK) {
-        err = job_count_read(&pass, object);
+    if (can_cache(&pass, object)) {
+        return reconcile_with_cache(&pass, object);
     }
-    /* Apply adoptions and releases first. They trigger another reconcile. */
-    if (err != ERR_OK || out_reaction->decisions_count > 0) {
-        return err;
-    }
-    if (HAS(&pass.job, Job.metadata.deletionTimestamp)) {
-        return release_all(&pass);
-    }
-    return job_status_is(&pass, "Complete") || job_status_is(&pass, "Failed") ? expire(&pass)
-                                                                              : manage(&pass);
+    key_cache_invalidate(*input->memory, input->key, NULL);
+    return reconcile(&pass, object, NULL);
 }
 
-const struct reactor job_reactor = {
-    .name = "job-controller", .version = 6, .on_change = on_change, .react = react};
+const struct reactor job_reactor = {.name = "job-controller",
+    .version = 6,
+    .on_change = on_change,
+    .react = react,
+    .forget = key_cache_forget};

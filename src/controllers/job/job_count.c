@@ -4,8 +4,11 @@
  */
 #include "controllers/job/job_impl.h"
 
+#include <stdlib.h>
+
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
@@ -64,6 +67,25 @@ static int64_t end_of(struct job_pass *pass, const struct job_pod *pod)
     return last > 0 ? last : facts->ready_since > 0 ? facts->ready_since : facts->created;
 }
 
+static int64_t count_restarts(struct job_pass *pass, const struct job_pod *pod)
+{
+    static const char *const lists[] = {"containerStatuses", "initContainerStatuses"};
+    int64_t restarts = 0;
+
+    if (pod->facts.is_finished ||
+        !TEXT_IS(pass->spec, JobSpec.template.spec.restartPolicy, "OnFailure")) {
+        return 0;
+    }
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        struct doc containers = job_count_part(pass, pod, "status", lists[i]);
+
+        FOR_EACH (container, &containers) {
+            restarts += GET_INT(container, ContainerStatus.restartCount);
+        }
+    }
+    return restarts;
+}
+
 static void read_pod(struct job_pass *pass, struct job_pod *pod)
 {
     struct doc finalizers = job_count_part(pass, pod, "metadata", "finalizers");
@@ -85,6 +107,7 @@ static void read_pod(struct job_pass *pass, struct job_pod *pod)
         (pod->is_deleted && !pod->is_succeeded && (!pass->awaits_termination || !pod->is_ending));
     pod->failures = read_number(&annotations, JOB_INDEX_FAILURES);
     pod->ignored = read_number(&annotations, JOB_INDEX_IGNORED);
+    pod->restarts = count_restarts(pass, pod);
     pod->index = JOB_NO_INDEX;
     if (pass->is_indexed && text_read_uint(tree_text(&annotations, JOB_INDEX), &index) &&
         index < (uint64_t)pass->completions) {
@@ -92,11 +115,26 @@ static void read_pod(struct job_pass *pass, struct job_pod *pod)
     }
     if (pod->is_failed || pod->is_succeeded) {
         pod->ended = end_of(pass, pod);
-    } else if (!pod->is_deleted) {
+    }
+}
+
+static struct job_pod describe_pod(struct job_pass *pass, const struct owned_pod *owned)
+{
+    struct job_pod pod = {.object = owned->object, .facts = owned->facts};
+
+    read_pod(pass, &pod);
+    return pod;
+}
+
+/* `pods` must have room for it. */
+static void list_pod(struct job_pass *pass, const struct job_pod *pod)
+{
+    if (!pod->is_failed && !pod->is_succeeded && !pod->is_deleted) {
         pass->active++;
         pass->ready += pod->facts.is_ready;
     }
     pass->terminating += pod->is_ending;
+    pass->pods[pass->count++] = *pod;
 }
 
 /* Kubernetes counts a pod after it has removed the finalizer, and lists its UID in between. A
@@ -144,10 +182,9 @@ enum err job_count_read(struct job_pass *pass, const struct object *job)
         return ERR_NO_MEMORY;
     }
     for (uint32_t i = 0; i < owned.count && pass->tree.err == ERR_OK; i++) {
-        pass->pods[i] =
-            (struct job_pod){.object = owned.items[i].object, .facts = owned.items[i].facts};
-        read_pod(pass, &pass->pods[i]);
-        pass->count++;
+        struct job_pod pod = describe_pod(pass, &owned.items[i]);
+
+        list_pod(pass, &pod);
     }
     pass->failed +=
         count_released(pass, GET(&pass->job, Job.status.uncountedTerminatedPods.failed));
@@ -156,6 +193,89 @@ enum err job_count_read(struct job_pass *pass, const struct object *job)
             count_released(pass, GET(&pass->job, Job.status.uncountedTerminatedPods.succeeded));
     }
     return pass->tree.err;
+}
+
+/* -- Reading with a cache ---------------------------------------------------------------------- */
+
+static enum err build_cache(
+    struct job_pass *pass, const struct object *job, struct key_cache *cache)
+{
+    TRY(job_count_read(pass, job));
+    if (pass->reaction->decisions_count > 0) {
+        return ERR_OK; /* Pods are adopted or released first. */
+    }
+    for (uint32_t i = 0; i < pass->count; i++) {
+        (void)job_cache_add(pass, cache, &pass->pods[i]);
+    }
+    cache->is_built = true;
+    return ERR_OK;
+}
+
+static int compare_ages(const void *left, const void *right)
+{
+    uint64_t a = object_created_revision(((const struct job_pod *)left)->object);
+    uint64_t b = object_created_revision(((const struct job_pod *)right)->object);
+
+    return (a > b) - (a < b);
+}
+
+/* Read the marked and the unsettled pods. List those that are not settled now, in the order of the
+ * owner index. */
+static enum err read_changed(
+    struct job_pass *pass, const struct object *job, struct key_cache *cache)
+{
+    struct key_cache_entry mark;
+
+    pass->pods =
+        arena_alloc_array(pass->input->arena, job_cache_mark_unsettled(cache), sizeof *pass->pods);
+    if (pass->pods == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while (key_cache_next_group(cache, KEY_CACHE_MARKED, NULL, &mark)) {
+        struct owned_pod owned;
+
+        job_cache_remove(cache, mark.group);
+        if (owned_pods_get(pass->input->view, job, mark.group, &owned)) {
+            struct job_pod pod = describe_pod(pass, &owned);
+
+            if (!job_cache_add(pass, cache, &pod)) {
+                list_pod(pass, &pod);
+            }
+        }
+        key_cache_remove(cache, KEY_CACHE_MARKED, mark);
+    }
+    qsort(pass->pods, pass->count, sizeof *pass->pods, compare_ages);
+    return pass->tree.err;
+}
+
+/* The deletion order of two pods can depend on the other pods that are sorted with them. It shows
+ * in the decisions for active pods without an index, and for failed pods of the same index. */
+static enum err check_order(struct job_pass *pass)
+{
+    struct index_set waiting = {0};
+
+    for (uint32_t i = 0; i < pass->count && pass->is_indexed; i++) {
+        const struct job_pod *pod = &pass->pods[i];
+
+        if (pod->index == JOB_NO_INDEX) {
+            pass->needs_all |= !pod->is_deleted && !pod->facts.is_finished;
+        } else if (pass->has_index_limit && pod->is_failed && pod->is_tracked) {
+            pass->needs_all |= index_set_has(&waiting, pod->index);
+            TRY(index_set_add(&waiting, pod->index, pass->input->arena));
+        }
+    }
+    return ERR_OK;
+}
+
+enum err job_count_read_cached(
+    struct job_pass *pass, const struct object *job, struct key_cache *cache)
+{
+    if (!cache->is_built) {
+        return build_cache(pass, job, cache);
+    }
+    TRY(read_changed(pass, job, cache));
+    job_cache_attach(pass, cache);
+    return check_order(pass);
 }
 
 /* -- Counting ---------------------------------------------------------------------------------- */

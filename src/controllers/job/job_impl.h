@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The state of one reconcile run of a Job, shared by job.c, job_count.c, job_pods.c and
- * job_status.c.
+ * The state of one reconcile run of a Job, shared by job.c, job_cache.c, job_count.c, job_pods.c
+ * and job_status.c.
  *
  * Each pod of a Job has a finalizer until it is counted. One command counts the pod, removes the
  * finalizer and creates the replacement, so a pod is counted exactly once even after a crash.
@@ -11,9 +11,10 @@
 #ifndef CONTROLLERS_JOB_JOB_IMPL_H
 #define CONTROLLERS_JOB_JOB_IMPL_H
 
+#include "controllers/cache/key_cache.h"
 #include "controllers/job/job.h"
 #include "controllers/job/job_failure.h"
-#include "controllers/pod_facts.h"
+#include "controllers/owned_pods.h"
 #include "schema/groups/batch/index_set.h"
 #include "schema/tree.h"
 
@@ -41,11 +42,12 @@ struct job_pod {
      * instead. */
     int64_t failures;
     int64_t ignored;
-    int64_t ended;   /* When the pod finished, in Unix seconds. */
-    bool is_tracked; /* Has the tracking finalizer, so is not counted yet. */
-    bool is_deleted; /* It has a deletionTimestamp. */
-    bool is_ending;  /* Deleted, and its containers may still run. */
-    bool is_failed;  /* Failed, or deleted and treated as failed. */
+    int64_t restarts; /* Of its containers, if they count towards backoffLimit. */
+    int64_t ended;    /* When the pod finished, in Unix seconds. */
+    bool is_tracked;  /* Has the tracking finalizer, so is not counted yet. */
+    bool is_deleted;  /* It has a deletionTimestamp. */
+    bool is_ending;   /* Deleted, and its containers may still run. */
+    bool is_failed;   /* Failed, or deleted and treated as failed. */
     bool is_succeeded;
 };
 
@@ -63,6 +65,9 @@ struct job_pass {
     int64_t now; /* Seconds. */
     struct job_pod *pods;
     uint32_t count;
+    const struct key_cache *cache; /* Has the pods that `pods` lacks; NULL if there are none. */
+    int64_t unlisted;              /* The active ones among those. */
+    bool needs_all;                /* The reconcile must start again with all pods. */
 
     bool is_indexed;
     bool has_index_limit;
@@ -79,10 +84,41 @@ struct job_pass {
     bool is_more; /* Not all finished pods are counted yet. */
 };
 
+/* -- job_cache.c ------------------------------------------------------------------------------- */
+
+/* Record the change of a pod in its Job's cache. */
+void job_cache_mark(
+    const struct change *change, const struct view *view, struct reactor_touch *touch);
+
+/* Add a pod that the cache does not have. Returns whether it is settled. */
+bool job_cache_add(const struct job_pass *pass, struct key_cache *cache, const struct job_pod *pod);
+
+/* Remove the pod with this name, if the cache has it as a settled one. */
+void job_cache_remove(struct key_cache *cache, struct bytes name);
+
+/* Turn the pods that are not settled into marks. Returns the number of all marks. */
+uint32_t job_cache_mark_unsettled(struct key_cache *cache);
+
+/* Add the settled pods to the totals of the pass, whose `pods` leave them out. */
+void job_cache_attach(struct job_pass *pass, const struct key_cache *cache);
+
+/* Of the pods that are left out: when the last one succeeded, or 0. */
+int64_t job_cache_last_success(const struct job_pass *pass);
+
+/* How many of them failed at `since` or later, and when the last of those did, or 0. */
+int64_t job_cache_count_failures(const struct job_pass *pass, int64_t since, int64_t *out_last);
+
+/* The first completion index from `index` on that no active one of them has. */
+uint32_t job_cache_next_free(const struct job_pass *pass, uint32_t index);
+
 /* -- job_count.c ------------------------------------------------------------------------------- */
 
 /* Read the pods of the Job. */
 MUST_USE enum err job_count_read(struct job_pass *pass, const struct object *object);
+
+/* The same, but update `cache`, and leave out the settled pods if it was built. */
+MUST_USE enum err job_count_read_cached(
+    struct job_pass *pass, const struct object *job, struct key_cache *cache);
 
 /* Decode the whole pod. Needed for pods that are updated or inspected in detail. */
 MUST_USE enum err job_count_load(struct job_pass *pass, struct job_pod *pod);

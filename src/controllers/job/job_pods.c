@@ -62,6 +62,10 @@ enum err job_pods_end(struct job_pass *pass, bool is_counted)
     uint32_t deleted = 0;
     enum err err = ERR_OK;
 
+    if (pass->unlisted > 0) {
+        pass->needs_all = true;
+        return ERR_OK;
+    }
     for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
         if (is_active(&pass->pods[i])) {
             if (deleted++ == JOB_DELETE_MAX) {
@@ -89,6 +93,10 @@ static enum err delete_surplus(struct job_pass *pass, int64_t surplus)
 {
     enum err err = ERR_OK;
 
+    if (surplus > 0 && pass->cache != NULL) {
+        pass->needs_all = true;
+        return ERR_OK;
+    }
     qsort_r(pass->pods, pass->count, sizeof *pass->pods, compare_pods, &pass->now);
     surplus = surplus < JOB_DELETE_MAX ? surplus : JOB_DELETE_MAX;
     for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
@@ -234,13 +242,15 @@ static bool is_back_off_over(struct job_pass *pass, int64_t failures, int64_t la
  * success. */
 static bool is_job_back_off_over(struct job_pass *pass)
 {
-    int64_t success = 0, last = 0, failures = 0, deleted = timer_start_s(pass->input);
+    int64_t success = job_cache_last_success(pass), deleted = timer_start_s(pass->input);
+    int64_t last, failures;
 
     for (uint32_t i = 0; i < pass->count; i++) {
         if (pass->pods[i].is_succeeded && pass->pods[i].ended > success) {
             success = pass->pods[i].ended;
         }
     }
+    failures = job_cache_count_failures(pass, success, &last);
     for (uint32_t i = 0; i < pass->count; i++) {
         const struct job_pod *pod = &pass->pods[i];
 
@@ -349,6 +359,21 @@ static enum err fill_index(
     return err;
 }
 
+/* The first index from `index` on that has neither finished nor a pod. */
+static uint32_t next_open(
+    const struct job_pass *pass, const struct index_set *taken, uint32_t index)
+{
+    uint32_t before;
+
+    do {
+        before = index;
+        index = index_set_next_free(&pass->done, index);
+        index = index_set_next_free(&pass->lost, index);
+        index = job_cache_next_free(pass, index_set_next_free(taken, index));
+    } while (index != before);
+    return index;
+}
+
 static enum err create_indexed(struct job_pass *pass, struct name_suffix *suffix, int64_t missing)
 {
     struct index_set taken;
@@ -357,11 +382,12 @@ static enum err create_indexed(struct job_pass *pass, struct name_suffix *suffix
     if (pass->count > 1) {
         qsort(pass->pods, pass->count, sizeof *pass->pods, compare_waiting);
     }
-    for (uint32_t i = 0; i < pass->completions && missing > 0 && err == ERR_OK; i++) {
-        if (!index_set_has(&pass->done, i) && !index_set_has(&pass->lost, i) &&
-            !index_set_has(&taken, i)) {
-            err = fill_index(pass, suffix, i, &missing);
+    for (uint32_t i = 0; missing > 0 && err == ERR_OK; i++) {
+        i = next_open(pass, &taken, i);
+        if (i >= pass->completions) {
+            break;
         }
+        err = fill_index(pass, suffix, i, &missing);
     }
     return err;
 }

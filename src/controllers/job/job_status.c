@@ -89,22 +89,15 @@ static bool succeed(struct job_pass *pass, const char *reason, struct bytes mess
 }
 
 /* With restartPolicy OnFailure, container restarts count towards backoffLimit. */
-static bool is_restarted_too_often(struct job_pass *pass, int64_t limit)
+static bool is_restarted_too_often(const struct job_pass *pass, int64_t limit)
 {
-    static const char *const lists[] = {"containerStatuses", "initContainerStatuses"};
     int64_t restarts = 0;
 
     if (!TEXT_IS(pass->spec, JobSpec.template.spec.restartPolicy, "OnFailure")) {
         return false;
     }
     for (uint32_t i = 0; i < pass->count; i++) {
-        for (int list = 0; list < 2 && !pass->pods[i].facts.is_finished; list++) {
-            struct doc containers = job_count_part(pass, &pass->pods[i], "status", lists[list]);
-
-            FOR_EACH (container, &containers) {
-                restarts += GET_INT(container, ContainerStatus.restartCount);
-            }
-        }
+        restarts += pass->pods[i].restarts;
     }
     return limit == 0 ? restarts > 0 : restarts >= limit;
 }

@@ -6,15 +6,15 @@
  * With the default policy, OrderedReady, one pod is created or deleted at a time, once all pods
  * before it are available.
  */
-#include <stdlib.h>
-
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/owned_pods.h"
 #include "controllers/pod_template.h"
 #include "controllers/reaction.h"
+#include "controllers/statefulset/statefulset_members.h"
 #include "controllers/statefulset/statefulset_pvc.h"
 #include "controllers/workload/template_history.h"
 #include "schema/builtin.h"
@@ -28,14 +28,6 @@ enum {
     HELD_MS = 500     /* The retry delay while a claim is being deleted. */
 };
 
-struct member {
-    struct owned_pod *pod;
-    uint32_t number;
-    bool is_new;       /* Created from status.updateRevision. */
-    bool is_present;   /* Created from status.currentRevision. */
-    bool is_available; /* Active, and ready for minReadySeconds. */
-};
-
 /* The state of one reconcile of a StatefulSet. */
 struct pass {
     const struct reactor_input *input;
@@ -46,99 +38,34 @@ struct pass {
     const struct doc *spec;
     struct bytes name, namespace;
     struct template_history history;
-    struct bytes present; /* The revision that pods had before an update. */
-    struct owned_pods owned;
-    struct member *members; /* Sorted by ordinal. */
-    int64_t first, end;     /* The desired ordinals are [first, end). */
-    int64_t partition;      /* Lower ordinals keep the old revision. */
+    struct statefulset_members members;
     uint32_t created, deleted;
-    bool is_ordered;
     bool is_rolling;
     bool is_refused; /* Admission denied the creation of a pod. */
-    int64_t now;     /* Seconds. */
 };
 
-/* -- Names ------------------------------------------------------------------------------------- */
-
-/* Parse the ordinal from a name of the form OWNER-N. Returns false for other names. */
-static bool read_number(struct bytes owner, struct bytes name, uint32_t *out_number)
-{
-    struct bytes digits;
-    uint64_t number;
-
-    if (name.size < owner.size + 2 || memcmp(name.base, owner.base, owner.size) != 0 ||
-        name.base[owner.size] != '-') {
-        return false;
-    }
-    digits = bytes_of(name.base + owner.size + 1, name.size - owner.size - 1);
-    if (!text_read_uint(digits, &number) || number > INT32_MAX ||
-        (digits.size > 1 && digits.base[0] == '0')) {
-        return false;
-    }
-    *out_number = (uint32_t)number;
-    return true;
-}
+/* -- Change handlers --------------------------------------------------------------------------- */
 
 static bool is_adoptable(const struct doc *owner, struct bytes name)
 {
     uint32_t number;
 
-    return read_number(GET_TEXT(owner, Object.metadata.name), name, &number);
+    return statefulset_members_number(GET_TEXT(owner, Object.metadata.name), name, &number);
 }
 
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
     if (kind->builtin == KIND_STATEFUL_SET) {
-        reactor_touch(touch, change_key(change));
+        owned_pods_enqueue_owner(change, touch);
     } else if (kind->builtin == KIND_CONTROLLER_REVISION) {
         template_history_enqueue(change, builtin_kind(KIND_STATEFUL_SET), touch);
     } else if (kind->builtin == KIND_POD) {
         claims_touch(change, builtin_kind(KIND_STATEFUL_SET), view, touch);
+        statefulset_members_mark_pod(change, view, touch);
+    } else if (kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM) {
+        statefulset_members_mark_claim(change, touch);
     }
-}
-
-/* -- Reading ----------------------------------------------------------------------------------- */
-
-static int compare_members(const void *left, const void *right)
-{
-    const struct member *a = left, *b = right;
-
-    return a->number < b->number ? -1 : a->number > b->number;
-}
-
-static enum err read_members(struct pass *pass)
-{
-    int64_t min_ready = GET_INT(pass->spec, StatefulSetSpec.minReadySeconds);
-    uint32_t count = 0;
-
-    pass->members = arena_alloc_array(pass->input->arena, pass->owned.count, sizeof *pass->members);
-    if (pass->members == NULL && pass->owned.count > 0) {
-        return ERR_NO_MEMORY;
-    }
-    for (uint32_t i = 0; i < pass->owned.count; i++) {
-        struct owned_pod *pod = &pass->owned.items[i];
-        struct bytes revision = owned_pods_label(pod, TEMPLATE_HISTORY_LABEL);
-        int64_t at = pod_facts_available_at(&pod->facts, min_ready);
-        struct member *member = &pass->members[count];
-
-        if (!read_number(pass->name, pod->facts.name, &member->number)) {
-            continue;
-        }
-        count++;
-        member->pod = pod;
-        member->is_new = bytes_are_equal(revision, pass->history.present.name);
-        member->is_present = bytes_are_equal(revision, pass->present);
-        member->is_available = pod_facts_is_active(&pod->facts) && at <= pass->now;
-        if (at > pass->now && at != INT64_MAX) {
-            reaction_requeue_at(pass->reaction, (uint64_t)at * MS_PER_S);
-        }
-    }
-    pass->owned.count = count;
-    if (count > 1) {
-        qsort(pass->members, count, sizeof *pass->members, compare_members);
-    }
-    return ERR_OK;
 }
 
 /* -- Creating and deleting pods ---------------------------------------------------------------- */
@@ -164,27 +91,28 @@ static struct statefulset_pvc claims_of(struct pass *pass, struct bytes pod)
         .pod = pod};
 }
 
-static enum err delete_member(struct pass *pass, const struct member *member, bool is_condemned)
+static enum err delete_member(
+    struct pass *pass, const struct statefulset_member *member, bool is_condemned)
 {
-    struct statefulset_pvc claims = claims_of(pass, member->pod->facts.name);
+    struct statefulset_pvc claims = claims_of(pass, member->pod.facts.name);
     struct doc pod;
     enum err err;
 
-    if (member->pod->facts.is_deleted || pass->deleted == DELETE_MAX) {
+    if (member->pod.facts.is_deleted || pass->deleted == DELETE_MAX) {
         return ERR_OK;
     }
     pass->deleted++;
-    err = owned_pods_doc(member->pod, pass->input->arena, &pod);
+    err = owned_pods_doc(&member->pod, pass->input->arena, &pod);
     if (err != ERR_OK) {
         return err;
     }
     if (is_condemned) {
-        err = statefulset_pvc_set_owners(&claims, member->pod->object, true);
+        err = statefulset_pvc_set_owners(&claims, member->pod.object, true);
     }
     if (err != ERR_OK) {
         return err;
     }
-    record_event(pass, "SuccessfulDelete", "delete", member->pod->facts.name, bytes_of(NULL, 0));
+    record_event(pass, "SuccessfulDelete", "delete", member->pod.facts.name, bytes_of(NULL, 0));
     return reaction_delete(pass->reaction, KIND_POD, pod);
 }
 
@@ -194,7 +122,7 @@ static const struct doc *find_present(const struct pass *pass, struct bytes *out
     for (uint32_t i = 0; i < pass->history.count; i++) {
         const struct template_revision *revision = &pass->history.items[i];
 
-        if (bytes_are_equal(revision->name, pass->present) &&
+        if (bytes_are_equal(revision->name, pass->members.present) &&
             template_history_template(revision) != NULL) {
             *out_revision = revision->name;
             return template_history_template(revision);
@@ -209,7 +137,7 @@ static struct doc make_pod(struct pass *pass, int64_t number, struct bytes name)
     struct bytes revision = pass->history.present.name;
     struct bytes service = GET_TEXT(pass->spec, StatefulSetSpec.serviceName);
     const struct doc *template =
-        pass->is_rolling && number < pass->partition ? find_present(pass, &revision) : NULL;
+        pass->is_rolling && number < pass->members.partition ? find_present(pass, &revision) : NULL;
     struct doc pod, metadata, labels, spec;
 
     if (template == NULL) {
@@ -281,13 +209,13 @@ static enum err create_member(struct pass *pass, int64_t number)
 
 /* Recreate the missing claims of an unscheduled pod. They may have been deleted with its
  * predecessor. */
-static enum err complete_member(struct pass *pass, const struct member *member)
+static enum err complete_member(struct pass *pass, const struct statefulset_member *member)
 {
-    struct statefulset_pvc claims = claims_of(pass, member->pod->facts.name);
+    struct statefulset_pvc claims = claims_of(pass, member->pod.facts.name);
     bool is_held = false;
     enum err err = ERR_OK;
 
-    if (member->pod->facts.node.size == 0 && !member->pod->facts.is_deleted) {
+    if (member->pod.facts.node.size == 0 && !member->pod.facts.is_deleted) {
         err = statefulset_pvc_complete(&claims, &is_held);
     }
     if (is_held) {
@@ -302,31 +230,34 @@ static enum err complete_member(struct pass *pass, const struct member *member)
  * updates may proceed. */
 static enum err fill(struct pass *pass, bool *out_is_settled)
 {
+    const struct statefulset_members *members = &pass->members;
     uint32_t next = 0;
     enum err err = ERR_OK;
 
     *out_is_settled = true;
-    for (int64_t number = pass->first; number < pass->end && err == ERR_OK; number++) {
-        const struct member *member;
+    for (int64_t number = statefulset_members_next(members, members->first);
+         number < members->end && err == ERR_OK;
+         number = statefulset_members_next(members, number + 1)) {
+        const struct statefulset_member *member;
 
-        while (next < pass->owned.count && pass->members[next].number < number) {
+        while (next < members->count && members->items[next].number < number) {
             next++;
         }
-        member = next < pass->owned.count && pass->members[next].number == number
-                     ? &pass->members[next]
+        member = next < members->count && members->items[next].number == number
+                     ? &members->items[next]
                      : NULL;
         if (member != NULL && member->is_available) {
             continue;
         }
-        *out_is_settled = !pass->is_ordered;
+        *out_is_settled = !members->is_ordered;
         if (member == NULL) {
             err = create_member(pass, number);
-        } else if (member->pod->facts.is_finished) {
+        } else if (member->pod.facts.is_finished) {
             err = delete_member(pass, member, false);
         } else {
             err = complete_member(pass, member);
         }
-        if (pass->is_ordered || pass->created == CREATE_MAX) {
+        if (members->is_ordered || pass->created == CREATE_MAX) {
             return err;
         }
     }
@@ -334,12 +265,12 @@ static enum err fill(struct pass *pass, bool *out_is_settled)
 }
 
 /* An ordered scale-down removes an unavailable pod only if all lower pods are available. */
-static bool is_scale_down_blocked(const struct pass *pass, const struct member *member)
+static bool is_scale_down_blocked(const struct pass *pass, const struct statefulset_member *member)
 {
-    if (!pass->is_ordered || member->is_available) {
+    if (!pass->members.is_ordered || member->is_available) {
         return false;
     }
-    for (const struct member *lower = pass->members; lower < member; lower++) {
+    for (const struct statefulset_member *lower = pass->members.items; lower < member; lower++) {
         if (!lower->is_available) {
             return true;
         }
@@ -352,18 +283,18 @@ static enum err shrink(struct pass *pass, bool *out_is_settled)
 {
     enum err err = ERR_OK;
 
-    for (uint32_t i = pass->owned.count; i > 0 && err == ERR_OK; i--) {
-        const struct member *member = &pass->members[i - 1];
+    for (uint32_t i = pass->members.count; i > 0 && err == ERR_OK; i--) {
+        const struct statefulset_member *member = &pass->members.items[i - 1];
 
-        if (member->number >= pass->first && member->number < pass->end) {
+        if (member->number >= pass->members.first && member->number < pass->members.end) {
             continue;
         }
-        *out_is_settled = !pass->is_ordered;
+        *out_is_settled = !pass->members.is_ordered;
         if (is_scale_down_blocked(pass, member)) {
             return ERR_OK;
         }
         err = delete_member(pass, member, true);
-        if (pass->is_ordered) {
+        if (pass->members.is_ordered) {
             return err;
         }
     }
@@ -380,14 +311,14 @@ static int64_t max_unavailable(const struct pass *pass)
 
     if (value != NULL && value->type == DOC_STRING && value->count > 0 &&
         text_read_uint(bytes_of(value->text, value->count - 1), &percent)) {
-        most = ((int64_t)percent * (pass->end - pass->first) + 99) / 100;
+        most = ((int64_t)percent * (pass->members.end - pass->members.first) + 99) / 100;
     }
     return most > 0 ? most : 1;
 }
 
-static bool is_outdated(const struct member *member)
+static bool is_outdated(const struct statefulset_member *member)
 {
-    return !member->is_new && pod_facts_is_active(&member->pod->facts);
+    return !member->is_new && pod_facts_is_active(&member->pod.facts);
 }
 
 /* Delete outdated pods from the highest ordinal down to the partition. An available pod goes only
@@ -395,22 +326,24 @@ static bool is_outdated(const struct member *member)
  * availability, but it may be recovering, so it waits for the replacements before it. */
 static enum err roll(struct pass *pass)
 {
-    int64_t most = max_unavailable(pass), missing = pass->end - pass->first;
-    int64_t replacing = pass->end - pass->partition;
+    const struct statefulset_members *members = &pass->members;
+    int64_t most = max_unavailable(pass);
+    int64_t missing = members->end - members->first - members->unlisted.available;
+    int64_t replacing = members->end - members->partition - members->unlisted.undisturbed;
     enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < pass->owned.count; i++) {
-        const struct member *member = &pass->members[i];
+    for (uint32_t i = 0; i < members->count; i++) {
+        const struct statefulset_member *member = &members->items[i];
 
-        missing -=
-            member->number >= pass->first && member->number < pass->end && member->is_available;
-        replacing -= member->number >= pass->partition && member->number < pass->end &&
+        missing -= member->number >= members->first && member->number < members->end &&
+                   member->is_available;
+        replacing -= member->number >= members->partition && member->number < members->end &&
                      (member->is_available || is_outdated(member));
     }
-    for (uint32_t i = pass->owned.count; i > 0 && replacing < most && err == ERR_OK; i--) {
-        const struct member *member = &pass->members[i - 1];
+    for (uint32_t i = members->count; i > 0 && replacing < most && err == ERR_OK; i--) {
+        const struct statefulset_member *member = &members->items[i - 1];
 
-        if (member->number >= pass->partition && member->number < pass->end &&
+        if (member->number >= members->partition && member->number < members->end &&
             is_outdated(member) && (!member->is_available || missing < most)) {
             missing += member->is_available;
             replacing++;
@@ -426,25 +359,28 @@ static enum err write_status(struct pass *pass)
 {
     struct tree *tree = &pass->tree;
     const struct doc *conditions = GET(&pass->doc, StatefulSet.status.conditions);
-    struct bytes newest = pass->history.present.name;
-    bool is_one = bytes_are_equal(pass->present, newest);
-    int64_t replicas = pass->created, ready = 0, available = 0;
-    int64_t updated = pass->created, present = is_one ? pass->created : 0;
+    const struct statefulset_members *members = &pass->members;
+    struct bytes newest = members->newest, current = members->present;
+    int64_t replicas = pass->created + members->unlisted.total;
+    int64_t ready = members->unlisted.available, available = ready;
+    int64_t updated = pass->created + members->unlisted.newest;
+    int64_t present =
+        (bytes_are_equal(current, newest) ? pass->created : 0) + members->unlisted.present;
     struct doc status = doc_object();
 
-    for (uint32_t i = 0; i < pass->owned.count; i++) {
-        const struct member *member = &pass->members[i];
-        bool is_staying = !member->pod->facts.is_deleted;
+    for (uint32_t i = 0; i < members->count; i++) {
+        const struct statefulset_member *member = &members->items[i];
+        bool is_staying = !member->pod.facts.is_deleted;
 
         replicas++;
-        ready += member->pod->facts.is_ready && is_staying;
+        ready += member->pod.facts.is_ready && is_staying;
         available += member->is_available;
         updated += member->is_new && is_staying;
         present += member->is_present && is_staying;
     }
     if (pass->is_rolling && updated == replicas && ready == replicas &&
-        replicas == pass->end - pass->first) {
-        pass->present = newest; /* The update is complete. */
+        replicas == members->end - members->first) {
+        current = newest; /* The update is complete. */
         present = updated;
     }
     SET_FIELD(tree, &status, StatefulSetStatus.observedGeneration,
@@ -453,7 +389,7 @@ static enum err write_status(struct pass *pass)
     SET_FIELD(tree, &status, StatefulSetStatus.readyReplicas, doc_int(ready));
     SET_FIELD(tree, &status, StatefulSetStatus.currentReplicas, doc_int(present));
     SET_FIELD(tree, &status, StatefulSetStatus.updatedReplicas, doc_int(updated));
-    SET_FIELD(tree, &status, StatefulSetStatus.currentRevision, doc_string(pass->present));
+    SET_FIELD(tree, &status, StatefulSetStatus.currentRevision, doc_string(current));
     SET_FIELD(tree, &status, StatefulSetStatus.updateRevision, doc_string(newest));
     SET_FIELD(tree, &status, StatefulSetStatus.collisionCount, doc_int(pass->history.collisions));
     SET_OPTIONAL(tree, &status, StatefulSetStatus.conditions, conditions);
@@ -466,119 +402,119 @@ static enum err write_status(struct pass *pass)
 static bool has_pods(void *data, const struct template_revision *revision)
 {
     const struct pass *pass = data;
-    bool is_needed = bytes_are_equal(revision->name, pass->present);
 
-    for (uint32_t i = 0; i < pass->owned.count && !is_needed; i++) {
-        is_needed = bytes_are_equal(
-            revision->name, owned_pods_label(pass->members[i].pod, TEMPLATE_HISTORY_LABEL));
-    }
-    return is_needed;
+    return bytes_are_equal(revision->name, pass->members.present) ||
+           statefulset_members_have_revision(&pass->members, revision->name);
 }
 
 static void read_spec(struct pass *pass)
 {
     const struct doc *strategy = GET(pass->spec, StatefulSetSpec.updateStrategy);
+    struct statefulset_members *members = &pass->members;
 
-    pass->first = GET_INT(pass->spec, StatefulSetSpec.ordinals.start);
-    pass->end = pass->first + GET_INT(pass->spec, StatefulSetSpec.replicas);
-    pass->is_ordered = !TEXT_IS(pass->spec, StatefulSetSpec.podManagementPolicy, "Parallel");
     pass->is_rolling = TEXT_IS(strategy, StatefulSetUpdateStrategy.type, "RollingUpdate");
-    pass->partition =
-        pass->first + GET_INT(strategy, StatefulSetUpdateStrategy.rollingUpdate.partition);
-    pass->present = GET_TEXT(&pass->doc, StatefulSet.status.currentRevision);
-    if (pass->present.size == 0) {
-        pass->present = pass->history.present.name;
+    members->first = GET_INT(pass->spec, StatefulSetSpec.ordinals.start);
+    members->end = members->first + GET_INT(pass->spec, StatefulSetSpec.replicas);
+    members->is_ordered = !TEXT_IS(pass->spec, StatefulSetSpec.podManagementPolicy, "Parallel");
+    members->partition =
+        members->first + GET_INT(strategy, StatefulSetUpdateStrategy.rollingUpdate.partition);
+    if (pass->is_rolling) {
+        int64_t most = max_unavailable(pass);
+
+        members->replaced_max = most < DELETE_MAX ? most : DELETE_MAX;
+    }
+    members->newest = pass->history.present.name;
+    members->present = GET_TEXT(&pass->doc, StatefulSet.status.currentRevision);
+    if (members->present.size == 0) {
+        members->present = members->newest;
+    }
+}
+
+static void requeue_when_available(struct pass *pass)
+{
+    for (uint32_t i = 0; i < pass->members.count; i++) {
+        int64_t at = pass->members.items[i].available_at;
+
+        if (at > pass->members.now && at != INT64_MAX) {
+            reaction_requeue_at(pass->reaction, (uint64_t)at * MS_PER_S);
+        }
     }
 }
 
 /* Apply the retention policy, which may have changed, to existing claims. */
 static enum err sync_claims(struct pass *pass)
 {
-    enum err err = ERR_OK;
+    const struct reaction *reaction = pass->reaction;
 
-    for (uint32_t i = 0; i < pass->owned.count && err == ERR_OK; i++) {
-        const struct member *member = &pass->members[i];
-        struct statefulset_pvc claims = claims_of(pass, member->pod->facts.name);
-        bool is_condemned = member->number < pass->first || member->number >= pass->end;
+    for (uint32_t i = 0; i < pass->members.count; i++) {
+        struct statefulset_member *member = &pass->members.items[i];
+        struct statefulset_pvc claims = claims_of(pass, member->pod.facts.name);
+        bool is_condemned =
+            member->number < pass->members.first || member->number >= pass->members.end;
+        uint32_t before = reaction->decisions_count + reaction->events_count;
 
         /* delete_member() handles the other condemned pods. */
-        if (!is_condemned || member->pod->facts.is_deleted) {
-            err = statefulset_pvc_set_owners(&claims, member->pod->object, is_condemned);
+        if (!is_condemned || member->pod.facts.is_deleted) {
+            TRY(statefulset_pvc_set_owners(&claims, member->pod.object, is_condemned));
         }
+        member->has_claim_work = reaction->decisions_count + reaction->events_count > before ||
+                                 reaction->events_count == REACTOR_EVENTS_MAX;
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err manage(struct pass *pass)
 {
     const struct doc *limit = GET(pass->spec, StatefulSetSpec.revisionHistoryLimit);
     bool is_settled;
-    enum err err = sync_claims(pass);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = fill(pass, &is_settled);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    requeue_when_available(pass);
+    TRY(sync_claims(pass));
+    TRY(fill(pass, &is_settled));
     if (is_settled) {
-        err = shrink(pass, &is_settled);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(shrink(pass, &is_settled));
     }
     if (is_settled && pass->is_rolling) {
-        err = roll(pass);
+        TRY(roll(pass));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err =
-        template_history_clean(&pass->history, limit == NULL ? 10 : limit->integer, has_pods, pass);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(template_history_clean(
+        &pass->history, limit == NULL ? 10 : limit->integer, has_pods, pass));
     return write_status(pass);
 }
 
-static enum err reconcile(struct pass *pass, const struct object *object)
+static enum err reconcile(struct pass *pass)
 {
-    struct owned_pods_query query = {.input = pass->input,
+    struct statefulset_members *members = &pass->members;
+    const struct owned_pods_query query = {.input = pass->input,
         .kind = pass->kind,
-        .object = object,
+        .object = members->set,
         .owner = &pass->doc,
-        .is_adoptable = is_adoptable};
-    enum err err = template_history_claim(&pass->owned, query, &pass->tree, pass->reaction);
+        .is_adoptable = is_adoptable,
+        .is_cached = members->cache != NULL && members->cache->is_built};
+    struct owned_pods owned;
 
+    TRY(template_history_claim(&owned, query, &pass->tree, pass->reaction));
     /* Apply adoptions and releases first. They trigger another reconcile. */
-    if (err != ERR_OK || pass->reaction->decisions_count > 0 ||
+    if (pass->reaction->decisions_count > 0 ||
         HAS(&pass->doc, StatefulSet.metadata.deletionTimestamp)) {
-        return err;
+        return ERR_OK;
     }
     pass->history = (struct template_history){.input = pass->input,
         .reaction = pass->reaction,
         .tree = &pass->tree,
         .collisions = GET_INT(&pass->doc, StatefulSet.status.collisionCount)};
-    err = template_history_sync(&pass->history, pass->kind, &pass->doc, object);
+    TRY(template_history_sync(&pass->history, pass->kind, &pass->doc, members->set));
     read_spec(pass);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_members(pass);
-    if (err != ERR_OK) {
-        return err;
-    }
-    return manage(pass);
+    TRY(statefulset_members_read(members, &owned));
+    TRY(manage(pass));
+    statefulset_members_store(members);
+    return ERR_OK;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
-    struct pass pass = {.input = input,
-        .reaction = out_reaction,
-        .kind = builtin_kind(KIND_STATEFUL_SET),
-        .now = (int64_t)(input->now_ms / MS_PER_S)};
+    struct pass pass = {
+        .input = input, .reaction = out_reaction, .kind = builtin_kind(KIND_STATEFUL_SET)};
     const struct object *object;
     struct object_key key;
     enum err err = lookup_reconciled(input, &key, &pass.doc, &object);
@@ -590,11 +526,22 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     pass.name = key.name;
     pass.namespace = key.namespace;
     pass.spec = GET(&pass.doc, StatefulSet.spec);
-    return reconcile(&pass, object);
+    pass.members = (struct statefulset_members){.input = input,
+        .set = object,
+        .spec = pass.spec,
+        .now = (int64_t)(input->now_ms / MS_PER_S)};
+    if (!owned_pods_is_large(input->view, object)) {
+        return reconcile(&pass);
+    }
+    pass.members.cache = key_cache_open(input);
+    return pass.members.cache == NULL
+               ? ERR_NO_MEMORY
+               : key_cache_close(input, pass.members.cache, reconcile(&pass));
 }
 
 const struct reactor statefulset_reactor = {.name = "statefulset-controller",
     .version = 8,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
-    .react = react};
+    .react = react,
+    .forget = key_cache_forget};

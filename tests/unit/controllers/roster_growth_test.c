@@ -25,16 +25,26 @@ enum { N = 8, LARGE = 10 * N, YAML_MAX = 2048 };
 #define SELECTOR(app) "selector: {matchLabels: " LABELS(app) "}, "
 #define READY(value) "conditions: [{type: Ready, status: '" value "'}]"
 #define UID(digit) "11111111-1111-4111-8111-11111111111" digit
-#define OWNER(kind, name, digit)                                                                   \
-    ", ownerReferences: [{apiVersion: apps/v1, kind: " kind ", name: " name                        \
+#define OWNER(version, kind, name, digit)                                                          \
+    ", ownerReferences: [{apiVersion: " version ", kind: " kind ", name: " name                    \
     ", controller: true, uid: " UID(digit) "}]"
 #define POD(name, app, metadata, spec, status)                                                     \
     OBJECT("v1", "Pod", name,                                                                      \
         ", labels: " LABELS(app) metadata "}, spec: {" spec CONTAINERS "}, status: {" status "}")
 #define DAEMON_POD(ready)                                                                          \
-    POD("daemon@", "daemon", OWNER("DaemonSet", "daemon", "1"), "nodeName: a@, ", READY(ready))
+    POD("daemon@", "daemon", OWNER("apps/v1", "DaemonSet", "daemon", "1"), "nodeName: a@, ",       \
+        READY(ready))
 #define REPLICA(letter, ready)                                                                     \
-    POD("large@" letter, "large", OWNER("ReplicaSet", "large", "2"), "", READY(ready))
+    POD("large@" letter, "large", OWNER("apps/v1", "ReplicaSet", "large", "2"), "", READY(ready))
+#define MEMBER(ready)                                                                              \
+    POD("members-@", "members", OWNER("apps/v1", "StatefulSet", "members", "3"), "nodeName: a@, ", \
+        READY(ready))
+#define WORKER(phase)                                                                              \
+    POD("worker@", "workers",                                                                      \
+        OWNER("batch/v1", "Job", "workers",                                                        \
+            "4") ", finalizers: [batch.kubernetes.io/job-tracking], annotations: "                 \
+                 "{batch.kubernetes.io/job-completion-index: '@'}",                                \
+        "nodeName: a@, ", "phase: " phase)
 #define USER(name, node, status)                                                                   \
     POD(name, "a@", "",                                                                            \
         "nodeName: " node ", volumes: [{name: v, persistentVolumeClaim: {claimName: a@}}], ",      \
@@ -86,6 +96,13 @@ static const char *const shared[] = {
             TEMPLATE("daemon", "") "}"),
     OBJECT("apps/v1", "ReplicaSet", "large",
         ", uid: " UID("2") "}, spec: {replicas: #, " SELECTOR("large") TEMPLATE("large", "") "}"),
+    OBJECT("apps/v1", "StatefulSet", "members",
+        ", uid: " UID("3") "}, spec: {replicas: #, podManagementPolicy: Parallel, updateStrategy: "
+                           "{type: OnDelete}, " SELECTOR("members") TEMPLATE("members", "") "}"),
+    OBJECT("batch/v1", "Job", "workers",
+        ", uid: " UID("4") "}, spec: {parallelism: #, completions: 1000, completionMode: Indexed, "
+                           "manualSelector: true, " SELECTOR("workers")
+                               TEMPLATE("workers", "restartPolicy: Never, ") "}"),
     OBJECT("policy/v1", "PodDisruptionBudget", "all", "}, spec: {minAvailable: 1, selector: {}}"),
     OBJECT("rbac.authorization.k8s.io/v1", "ClusterRole", "sum",
         "}, aggregationRule: {clusterRoleSelectors: [{matchLabels: {part: sum}}]}"),
@@ -98,6 +115,8 @@ static const char *const application[] = {
     REPLICA("b", "True"),
     REPLICA("c", "True"),
     REPLICA("d", "True"),
+    MEMBER("True"),
+    WORKER("Running"),
     USER("a@", "a@", READY("True")),
     WORKLOAD("Deployment", "deployment@", "1"),
     WORKLOAD("StatefulSet", "set@", "0"),
@@ -147,6 +166,7 @@ static const struct row {
     {&fork_node_reactor, .reason = "runs only in a fork, where it reads one pod"},
     {&garbage_reactor, .deleted = "deployments"},
     {&job_reactor, .put = JOB("false")},
+    {&job_reactor, .put = WORKER("Succeeded")},
     {&namespace_content_reactor,
         .put = OBJECT("v1", "Namespace", "a@", DELETED "}, spec: {finalizers: [kubernetes]}")},
     {&node_eviction_reactor,
@@ -175,6 +195,7 @@ static const struct row {
     {&signing_expiry_reactor,
         .put = PLAIN("certificates.k8s.io/v1", "CertificateSigningRequest", "new")},
     {&statefulset_reactor, .put = WORKLOAD("StatefulSet", "set@", "1")},
+    {&statefulset_reactor, .put = MEMBER("False")},
     {&suspension_expiry_reactor, .put = PLAIN("reckon.dev/v1", "AdmissionSuspension", "new")},
     {&volume_attachment_reactor, .put = USER("second", "a5", "")},
     {&volume_attachment_reactor, .put = USER("a@", "a@", "phase: Succeeded")},

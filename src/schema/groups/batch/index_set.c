@@ -128,6 +128,15 @@ bool index_set_has(const struct index_set *set, uint32_t number)
     return position < set->count && set->spans[position].first <= number;
 }
 
+uint32_t index_set_next_free(const struct index_set *set, uint32_t number)
+{
+    uint32_t position = lower_bound(set, number);
+
+    return position < set->count && set->spans[position].first <= number
+               ? set->spans[position].last + 1
+               : number;
+}
+
 enum err index_set_add(struct index_set *set, uint32_t number, struct arena *arena)
 {
     uint32_t position = lower_bound(set, number);

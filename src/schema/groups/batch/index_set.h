@@ -31,6 +31,9 @@ MUST_USE enum err index_set_read(struct bytes text, uint32_t end, struct arena *
 
 bool index_set_has(const struct index_set *set, uint32_t number);
 
+/* Return the first index from `number` on that is not in the set. */
+uint32_t index_set_next_free(const struct index_set *set, uint32_t number);
+
 /* Add an index unless it is already present. ERR_NO_MEMORY, ERR_TOO_BIG. */
 MUST_USE enum err index_set_add(struct index_set *set, uint32_t number, struct arena *arena);
 

@@ -165,3 +165,26 @@ TEST(groups_are_sorted_and_none_is_a_prefix_of_another)
     assert_false(key_cache_next_group(&cache, 1, &entry.group, &entry));
     key_cache_clear(&cache);
 }
+
+TEST(the_next_free_number_is_in_none_of_the_tables)
+{
+    enum { END = 300 };
+    struct dice dice = dice_start("key_cache", 1);
+    struct key_cache cache = {0};
+    bool is_taken[END + 1] = {false};
+    uint8_t group[KEY_CACHE_NUMBER_SIZE];
+
+    for (uint64_t i = 0; i < END; i++) {
+        uint8_t table = (uint8_t)(dice_below(&dice, 30) == 0 ? 3 : 1 + dice_below(&dice, 2));
+
+        key_cache_put(&cache, table, (struct key_cache_entry){.group = key_cache_number(i, group)});
+        is_taken[i] = table != 3;
+    }
+    for (uint64_t from = 0, next = 0; from <= END; from++) {
+        while (next < from || is_taken[next]) {
+            next++;
+        }
+        assert_int_equal(key_cache_next_free(&cache, 1, 2, from), next);
+    }
+    key_cache_clear(&cache);
+}
