@@ -30,6 +30,12 @@ static enum err decode(const struct object *object, const char *first, const cha
     return packed.size == 0 ? ERR_OK : doc_msgpack_decode(packed, arena, out_doc, NULL);
 }
 
+static bool is_selected(const struct node_match *match, struct bytes node, const struct doc *labels)
+{
+    return node_match_allows(match,
+        &(struct placement_node){.name = node, .labels = labels->type == DOC_NULL ? NULL : labels});
+}
+
 /* -- The node of a pod ------------------------------------------------------------------------- */
 
 /* Return the node that an unscheduled pod targets with its node affinity. */
@@ -96,10 +102,43 @@ void daemonset_nodes_mark_pod(
     owned_pods_mark(change, builtin_kind(KIND_DAEMON_SET), view, touch, mark_pod);
 }
 
+/* Whether the cache has neither a pod nor a mark for the node, which then needs no pod. */
+static bool is_unused(const struct key_cache *cache, struct bytes node)
+{
+    struct key_cache_entry entry;
+
+    if (cache == NULL || !cache->is_built) {
+        return false;
+    }
+    for (unsigned table = KEY_CACHE_MARKED; table <= OUTDATED; table++) {
+        if (key_cache_find(cache, (uint8_t)table, node, &entry)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether the DaemonSet's node selector or affinity rules out `node`. False after an error. */
+static bool is_excluded(const struct object *set, const struct object *node)
+{
+    static const struct pick spec[] = {{"nodeSelector", NULL}, {"affinity", NULL}, {NULL, NULL}};
+    static const struct pick fields[] = {{"spec", spec}, {NULL, NULL}};
+    AUTO(arena_deinit) struct arena arena = {.size_max = AFFINITY_MEMORY_MAX};
+    struct doc template, labels;
+    struct node_match match;
+
+    return pick_read(object_peek_value(set, "spec", "template"), fields, &arena, &template) ==
+               ERR_OK &&
+           node_match_read(&match, GET(&template, PodTemplateSpec.spec), &arena) == ERR_OK &&
+           decode(node, "metadata", "labels", &arena, &labels) == ERR_OK &&
+           !is_selected(&match, lookup_key(node).name, &labels);
+}
+
 void daemonset_nodes_mark_node(
     const struct change *change, const struct view *view, struct reactor_touch *touch)
 {
     const struct object *node = change->after != NULL ? change->after : change->before, *set;
+    const struct key_cache_entry mark = {.group = lookup_key(node).name};
     struct view_list sets;
 
     if (lookup_is_unchanged(change, "metadata", "labels") &&
@@ -108,8 +147,12 @@ void daemonset_nodes_mark_node(
     }
     lookup_list_all(&sets, view, KIND_DAEMON_SET);
     while ((set = view_list_next(&sets)) != NULL) {
-        key_cache_mark(touch, object_key_encoded(set),
-            (struct key_cache_entry){.group = lookup_key(node).name});
+        struct bytes key = object_key_encoded(set);
+
+        if (!is_unused(key_cache_get(reactor_touch_memory(touch), key), mark.group) ||
+            (change->after != NULL && !is_excluded(set, node))) {
+            key_cache_mark(touch, key, mark);
+        }
     }
 }
 
@@ -139,8 +182,7 @@ static enum err check_node(const struct daemonset_nodes *nodes, struct daemon_no
     }
     node->should_run = node->may_stay =
         (desired.size == 0 || bytes_are_equal(desired, node->name)) &&
-        node_match_allows(&nodes->match, &(struct placement_node){.name = node->name,
-                                             .labels = labels.type == DOC_NULL ? NULL : &labels});
+        is_selected(&nodes->match, node->name, &labels);
     FOR_EACH (item, &taints) {
         struct taint taint = taint_of(item);
 

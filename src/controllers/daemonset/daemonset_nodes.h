@@ -57,7 +57,8 @@ struct daemonset_nodes {
     struct node_match match;
 };
 
-/* Record the change of a pod or a node in the caches, and enqueue their DaemonSets. */
+/* Record the change of a pod or a node in the caches, and enqueue the DaemonSets that it may
+ * affect. */
 void daemonset_nodes_mark_pod(
     const struct change *change, const struct view *view, struct reactor_touch *touch);
 void daemonset_nodes_mark_node(

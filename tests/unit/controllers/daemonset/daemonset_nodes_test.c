@@ -136,3 +136,33 @@ TEST(the_cache_gives_the_decisions_of_a_full_reconcile_after_random_changes)
     assert_int_equal(rig.failures, 0);
     crew_rig_deinit(&rig);
 }
+
+static unsigned reconciles;
+
+static enum err count_reconcile(const struct reactor_input *input, struct reaction *out_reaction)
+{
+    reconciles++;
+    return daemonset_reactor.react(input, out_reaction);
+}
+
+TEST(a_node_of_another_pool_causes_no_reconcile)
+{
+    struct reactor counted = daemonset_reactor;
+
+    counted.react = count_reconcile;
+    dice = dice_start("daemonset_nodes", 1);
+    crew_rig_lead(&rig, (const struct reactor *const[]){&counted}, 1);
+    change_set();
+    crew_rig_settle(&rig);
+    reconciles = 0;
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: n0, labels: {pool: b}}}");
+    crew_rig_settle(&rig);
+    assert_int_equal(reconciles, 0);
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: n0, labels: {pool: a}}}");
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "pods"), 1);
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: n0, labels: {pool: b}}}");
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, "pods"), 0);
+    crew_rig_deinit(&rig);
+}
