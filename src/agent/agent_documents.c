@@ -7,12 +7,14 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum { ARENA_MAX = 16 << 20 };
 
 static enum err encode(const struct tree *tree, const struct doc *doc, struct buffer *out)
 {
-    return tree->err == ERR_OK ? doc_json_encode(doc, DOC_JSON_COMPACT, out) : tree->err;
+    TRY(tree->err);
+    return doc_json_encode(doc, DOC_JSON_COMPACT, out);
 }
 
 enum err agent_write_pods(const struct agent *agent, struct buffer *out)

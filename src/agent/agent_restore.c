@@ -4,6 +4,8 @@
  */
 #include "agent/agent_impl.h"
 
+#include "base/try.h"
+
 enum { POLL_MS = 3000 };
 
 static void on_timer_expired(void *data)
@@ -25,15 +27,11 @@ static void on_timer_expired(void *data)
 enum err agent_restore_start(struct agent *agent)
 {
     const struct agent_options *options = &agent->options;
-    enum err err;
 
     if (options->incarnation == NULL) {
         return ERR_OK;
     }
-    err = env_timer_create(options->env, on_timer_expired, agent, &agent->restore_timer);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(options->env, on_timer_expired, agent, &agent->restore_timer));
     env_timer_start(agent->restore_timer, POLL_MS, POLL_MS);
     agent->incarnation = *options->incarnation;
     agent->inventory = (struct volume_inventory){.env = options->env,

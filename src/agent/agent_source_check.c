@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 #define SELECTOR "labelSelector=reckon.dev%2Fallow-any-source-address%3Dtrue"
 
@@ -58,11 +59,10 @@ enum err agent_source_check_start(struct agent *agent)
         .query = SELECTOR,
         .hooks = &hooks,
         .data = agent};
-    enum err err;
 
     if (agent->options.has_cni || agent->options.network->ops->exempt == NULL) {
         return ERR_OK;
     }
-    err = env_timer_create(options.env, on_timer_expired, agent, &agent->exempt_timer);
-    return err != ERR_OK ? err : reflector_create(&options, &agent->exempt_namespaces);
+    TRY(env_timer_create(options.env, on_timer_expired, agent, &agent->exempt_timer));
+    return reflector_create(&options, &agent->exempt_namespaces);
 }

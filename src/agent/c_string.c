@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum { PATH_SIZE_MAX = 400 };
 
@@ -61,25 +62,23 @@ static enum err refuse(const struct location *at, const char *prefix, struct err
 /* The decoders limit the recursion to DOC_DEPTH_MAX. */
 enum err c_string_check(const struct doc *doc, const struct location *at, struct error *error)
 {
-    enum err err = ERR_OK;
-
     if (doc == NULL) {
         return ERR_OK;
     }
     if (doc->type == DOC_STRING) {
         return has_nul(doc_bytes(doc)) ? refuse(at, "", error) : ERR_OK;
     }
-    for (uint32_t i = 0; doc->type == DOC_ARRAY && i < doc->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; doc->type == DOC_ARRAY && i < doc->count; i++) {
         const struct location element = location_index(at, i);
 
-        err = c_string_check(&doc->elements[i], &element, error);
+        TRY(c_string_check(&doc->elements[i], &element, error));
     }
-    for (uint32_t i = 0; doc->type == DOC_OBJECT && i < doc->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; doc->type == DOC_OBJECT && i < doc->count; i++) {
         const struct location member = {
             .above = at, .name = doc_key(&doc->members[i]), .kind = LOCATION_FIELD};
 
-        err = has_nul(member.name) ? refuse(at, "a key of ", error)
-                                   : c_string_check(&doc->members[i].value, &member, error);
+        TRY(has_nul(member.name) ? refuse(at, "a key of ", error)
+                                 : c_string_check(&doc->members[i].value, &member, error));
     }
-    return err;
+    return ERR_OK;
 }

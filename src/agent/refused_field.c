@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/location.h"
 
@@ -65,18 +66,15 @@ static enum err check_object(const struct schema_struct *object, const struct do
 static enum err check_value(const struct schema_field *field, const struct doc *value,
     const struct location *at, bool has_selinux, struct error *error)
 {
-    enum err err = ERR_OK;
-
     if (field->shape == SCHEMA_ONE) {
         return check_object(field->object, value, at, has_selinux, error);
     }
-    for (uint32_t i = 0; field->shape == SCHEMA_LIST && i < tree_count(value) && err == ERR_OK;
-         i++) {
+    for (uint32_t i = 0; field->shape == SCHEMA_LIST && i < tree_count(value); i++) {
         struct location element = location_index(at, i);
 
-        err = check_object(field->object, &value->elements[i], &element, has_selinux, error);
+        TRY(check_object(field->object, &value->elements[i], &element, has_selinux, error));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err check_object(const struct schema_struct *object, const struct doc *doc,
@@ -84,9 +82,8 @@ static enum err check_object(const struct schema_struct *object, const struct do
 {
     static const char *const containers[] = {
         "containers", "ephemeralContainers", "initContainers", NULL};
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < object->field_count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < object->field_count; i++) {
         const struct schema_field *field = &object->fields[i];
         const struct doc *value = tree_at(doc, field->name);
         const struct refused_field *row = find(object, field->name);
@@ -96,14 +93,15 @@ static enum err check_object(const struct schema_struct *object, const struct do
             continue;
         }
         if (row != NULL) {
-            err =
-                is_unsupported(value, row->harmless) ? refuse(&below, row->reason, error) : ERR_OK;
+            if (is_unsupported(value, row->harmless)) {
+                TRY(refuse(&below, row->reason, error));
+            }
         } else if (field->object != NULL &&
                    !schema_list_has(containers, bytes_of_string(field->name))) {
-            err = check_value(field, value, &below, has_selinux, error);
+            TRY(check_value(field, value, &below, has_selinux, error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err refused_field_find(
@@ -112,24 +110,22 @@ enum err refused_field_find(
     const struct schema_struct *object = schema_struct_find("io.k8s.api.core.v1.PodSpec");
     const struct schema_field *list =
         schema_field_find(object, bytes_of_string(pod_spec_list(&spec->containers[i])));
-    enum err err = check_object(object, GET(spec->pod, Pod.spec), NULL, has_selinux, error);
 
-    return err == ERR_OK
-               ? check_object(list->object, spec->containers[i].doc, NULL, has_selinux, error)
-               : err;
+    TRY(check_object(object, GET(spec->pod, Pod.spec), NULL, has_selinux, error));
+    return check_object(list->object, spec->containers[i].doc, NULL, has_selinux, error);
 }
 
 enum err refused_field_find_in_spec(const struct doc *spec, bool has_selinux, struct error *error)
 {
     static const char *const lists[] = {"initContainers", "containers"};
     const struct schema_struct *object = schema_struct_find("io.k8s.api.core.v1.PodSpec");
-    enum err err = check_object(object, spec, NULL, has_selinux, error);
 
-    for (size_t i = 0; i < sizeof lists / sizeof *lists && err == ERR_OK; i++) {
+    TRY(check_object(object, spec, NULL, has_selinux, error));
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         struct location list = location_field(NULL, lists[i]);
 
-        err = check_value(schema_field_find(object, bytes_of_string(lists[i])),
-            tree_at(spec, lists[i]), &list, has_selinux, error);
+        TRY(check_value(schema_field_find(object, bytes_of_string(lists[i])),
+            tree_at(spec, lists[i]), &list, has_selinux, error));
     }
-    return err;
+    return ERR_OK;
 }

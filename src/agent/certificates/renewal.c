@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "security/pki.h"
 
@@ -127,19 +128,11 @@ static enum err take(struct renewal *renewal, struct bytes encoded, struct error
     AUTO(buffer_deinit) struct buffer certificate = {.size_max = CERTIFICATE_MAX};
     struct pki_identity identity;
     struct bytes text, own;
-    enum err err = base64_decode(encoded, &certificate);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pki_identity_read(buffer_bytes(&certificate), &identity, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pki_key_match(buffer_bytes(&certificate), buffer_bytes(&renewal->key), error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(base64_decode(encoded, &certificate));
+    TRY(pki_identity_read(buffer_bytes(&certificate), &identity, error));
+    TRY(pki_key_match(buffer_bytes(&certificate), buffer_bytes(&renewal->key), error));
     if (!renewal->options.on_renewed(
             renewal->options.data, buffer_bytes(&certificate), buffer_bytes(&renewal->key))) {
         return error_set(error, ERR_UNAVAILABLE, "cannot load the new certificate");
@@ -206,20 +199,11 @@ static enum err write_body(struct renewal *renewal, struct tree *tree, struct do
     AUTO(buffer_deinit) struct buffer request = {.size_max = PKI_PEM_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = 2 * PKI_PEM_SIZE_MAX};
     struct doc metadata = doc_object(), spec = doc_object(), usages = doc_array();
-    enum err err = pki_key_create(&renewal->key, NULL);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pki_request_create(
-        buffer_bytes(&renewal->key), renewal->user, "system:nodes", &request, NULL);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = base64_encode(buffer_bytes(&request), &encoded);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pki_key_create(&renewal->key, NULL));
+    TRY(pki_request_create(
+        buffer_bytes(&renewal->key), renewal->user, "system:nodes", &request, NULL));
+    TRY(base64_encode(buffer_bytes(&request), &encoded));
     tree_append(tree, &usages, doc_text("digital signature"));
     tree_append(tree, &usages, doc_text("client auth"));
     SET_FIELD(tree, &metadata, ObjectMeta.generateName, doc_text("node-csr-"));
@@ -291,15 +275,9 @@ static enum err start(struct renewal *renewal, const struct renewal_options *opt
         .path = AUTHORITIES,
         .hooks = &hooks,
         .data = renewal};
-    enum err err = env_timer_create(options->env, on_timer_expired, renewal, &renewal->timer);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(&renewal->trusted, options->trusted.base, options->trusted.size);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(options->env, on_timer_expired, renewal, &renewal->timer));
+    TRY(buffer_append(&renewal->trusted, options->trusted.base, options->trusted.size));
     return reflector_create(&authorities, &renewal->authorities);
 }
 

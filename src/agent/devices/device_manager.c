@@ -12,6 +12,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/device/pod_claims.h"
 #include "schema/field/field.h"
 
@@ -476,7 +477,9 @@ static enum err load(struct device_manager *self)
     struct error error = {0};
     enum err err = folder_path(self->path, &error, "%s/devices.json", self->options.data_dir);
 
-    err = err == ERR_OK ? folder_read(self->path, &text, &error) : err;
+    if (err == ERR_OK) {
+        err = folder_read(self->path, &text, &error);
+    }
     if (err == ERR_NOT_FOUND) {
         return ERR_OK;
     }
@@ -505,21 +508,10 @@ static enum err start(struct device_manager *self)
     if (self->state_owner == NULL) {
         return ERR_NO_MEMORY;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = load(self);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_worker_create(env, "devices", &self->worker);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_timer_create(env, on_tick, self, &self->timer);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(load(self));
+    TRY(env_worker_create(env, "devices", &self->worker));
+    TRY(env_timer_create(env, on_tick, self, &self->timer));
     plugins.known = tree_at(&self->state, "resources");
     return device_plugins_create(&plugins, &self->plugins);
 }

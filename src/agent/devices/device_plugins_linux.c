@@ -18,6 +18,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/quota/resource_name.h"
 
@@ -162,9 +163,12 @@ static void on_plugin_read(void *data, enum err result, struct bytes chunk)
 {
     struct plugin *plugin = data;
     bool was_listed = plugin->is_listed, has_changed = false;
-    enum err err = result == ERR_OK ? grpc_client_input(&plugin->client, chunk) : result;
+    enum err err = result;
     struct bytes message;
 
+    if (err == ERR_OK) {
+        err = grpc_client_input(&plugin->client, chunk);
+    }
     while (err == ERR_OK && (err = grpc_client_peek(&plugin->client, &message)) == ERR_OK) {
         err = read_list(plugin, message);
         grpc_client_drop(&plugin->client, message);
@@ -308,9 +312,12 @@ static void close_connection(struct connection *connection)
 static void on_connection_read(void *data, enum err result, struct bytes chunk)
 {
     struct connection *connection = data;
-    enum err err = result == ERR_OK ? grpc_server_input(&connection->server, chunk) : result;
+    enum err err = result;
     struct bytes output;
 
+    if (err == ERR_OK) {
+        err = grpc_server_input(&connection->server, chunk);
+    }
     while (err == ERR_OK && (err = grpc_server_output(&connection->server, &output)) == ERR_OK &&
            output.size > 0) {
         err = env_stream_try_write(connection->stream, output) == output.size ? ERR_OK : ERR_IO;
@@ -375,12 +382,9 @@ static void remove_socket(void *data, const char *name)
 static enum err start_listening(struct device_plugins *self, struct error *error)
 {
     struct sockaddr_un address;
-    enum err err = folder_make(self->options.directory, error);
 
-    err = err == ERR_OK ? folder_list(self->options.directory, remove_socket, self, error) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_make(self->options.directory, error));
+    TRY(folder_list(self->options.directory, remove_socket, self, error));
     if (!write_address(self, bytes_of_string("kubelet.sock"), &address)) {
         return error_set(error, ERR_TOO_BIG, "the path of the socket is too long");
     }

@@ -3,17 +3,15 @@
 
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum err device_state_decode(
     struct bytes text, struct arena *arena, struct doc *out_state, struct error *error)
 {
-    enum err err = doc_json_decode(text, arena, out_state, error);
     const struct doc *pods;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_json_decode(text, arena, out_state, error));
     if (tree_int(out_state, "version") != DEVICE_STATE_VERSION) {
         return error_set(error, ERR_UNSUPPORTED, "unsupported version %lld",
             (long long)tree_int(out_state, "version"));

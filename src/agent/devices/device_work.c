@@ -6,6 +6,7 @@
 #include "agent/devices/device_work_impl.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/device/pod_claims.h"
 #include "schema/field/field.h"
 
@@ -16,8 +17,11 @@ enum err device_work_call(struct device_work *work, const struct doc *peer, cons
     AUTO(buffer_deinit) struct buffer response = {.size_max = DEVICE_WORK_MESSAGE_MAX};
     struct bytes service = tree_text(peer, "service");
     char socket[128], path[128];
-    enum err err = request->err != ERR_OK ? request->err : work->tree.err;
+    enum err err = request->err;
 
+    if (err == ERR_OK) {
+        err = work->tree.err;
+    }
     if (tree_at(peer, "socket") == NULL) {
         return error_set(error, ERR_NOT_FOUND, "not registered");
     }
@@ -56,7 +60,9 @@ enum err device_work_save(struct device_work *work, const struct doc *record, st
     tree_set(tree, &state, "version", doc_int(DEVICE_STATE_VERSION));
     tree_set(tree, &state, "resources", resources);
     tree_set(tree, &state, "pods", pods);
-    err = err != ERR_OK ? err : tree->err;
+    if (err == ERR_OK) {
+        err = tree->err;
+    }
     if (err != ERR_OK) {
         return error_set(error, err, "cannot record the devices: %s", err_text(err));
     }
@@ -241,20 +247,18 @@ static enum err unprepare(
 {
     const struct doc *part;
     struct doc devices;
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && (part = device_state_item(record, "claims", i)) != NULL;
-         i++) {
+    for (uint32_t i = 0; (part = device_state_item(record, "claims", i)) != NULL; i++) {
         struct doc bare = tree_shallow(&work->tree, part);
 
         if (bare.type == DOC_OBJECT) {
             (void)doc_object_remove(&bare, bytes_of_string("devices"));
         }
         if (!tree_has(kept, &bare) && !find_neighbors(work, part).is_shared) {
-            err = call_driver(work, part, DEVICE_MESSAGE_UNPREPARED, &devices, error);
+            TRY(call_driver(work, part, DEVICE_MESSAGE_UNPREPARED, &devices, error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err prepare_parts(struct device_work *work, struct doc *parts, struct error *error)
@@ -278,39 +282,20 @@ enum err device_work_prepare(
 {
     const struct doc *before = device_state_pod(&work->state, work->pod_uid);
     struct doc record = doc_object(), assignments = doc_array(), parts = doc_array();
-    enum err err;
 
     if (device_state_is_prepared(before, work->boot_id)) {
         return ERR_OK;
     }
-    err = list_parts(work, claims, &parts, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_parts(work, &parts, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = unprepare(work, before, &parts, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = device_work_assign(work, pod, &assignments, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(list_parts(work, claims, &parts, error));
+    TRY(check_parts(work, &parts, error));
+    TRY(unprepare(work, before, &parts, error));
+    TRY(device_work_assign(work, pod, &assignments, error));
     tree_set(&work->tree, &record, "bootID", doc_text(work->boot_id));
     tree_set(&work->tree, &record, "assignments", assignments);
     tree_set(&work->tree, &record, "claims", parts);
     if (parts.count > 0) {
-        err = device_work_save(work, &record, error);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = prepare_parts(work, &parts, error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(device_work_save(work, &record, error));
+        TRY(prepare_parts(work, &parts, error));
     }
     tree_set(&work->tree, &record, "isPrepared", doc_bool(true));
     return device_work_save(work, &record, error);
@@ -319,21 +304,14 @@ enum err device_work_prepare(
 enum err device_work_release(struct device_work *work, struct error *error)
 {
     const struct doc *before = device_state_pod(&work->state, work->pod_uid);
-    enum err err = ERR_OK;
 
     /* First mark the record as unprepared, so that pods sharing a claim no longer rely on it. */
     if (tree_is_true(before, "isPrepared") && device_state_item(before, "claims", 0) != NULL) {
         struct doc record = tree_shallow(&work->tree, before);
 
         tree_set(&work->tree, &record, "isPrepared", doc_bool(false));
-        err = device_work_save(work, &record, error);
+        TRY(device_work_save(work, &record, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = unprepare(work, before, NULL, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(unprepare(work, before, NULL, error));
     return device_work_save(work, NULL, error);
 }

@@ -6,6 +6,8 @@
 #include "schema/field/field.h"
 #include "schema/quantity.h"
 
+#include "base/try.h"
+
 /* The choice of one resource's devices for one container. */
 struct choice {
     const struct doc *container;
@@ -97,7 +99,6 @@ static enum err ask_preference(struct device_work *work, struct choice *choice, 
 {
     AUTO(protobuf_writer_deinit) struct protobuf_writer writer = {0};
     struct doc response;
-    enum err err;
 
     protobuf_writer_init(&writer, DEVICE_WORK_MESSAGE_MAX);
     protobuf_put_integer(&writer, 3, (uint64_t)choice->count);
@@ -107,12 +108,10 @@ static enum err ask_preference(struct device_work *work, struct choice *choice, 
     }
     put_ids(&writer, 1, &choice->ids);
     protobuf_put_head(&writer, 1, writer.size);
-    err = device_work_call(work, choice->plugin, "GetPreferredAllocation", &writer,
-        DEVICE_MESSAGE_PREFERRED, &response, error);
-    if (err == ERR_OK) {
-        use_ids(&work->tree, choice, &response, "containers.0.ids", true);
-    }
-    return err;
+    TRY(device_work_call(work, choice->plugin, "GetPreferredAllocation", &writer,
+        DEVICE_MESSAGE_PREFERRED, &response, error));
+    use_ids(&work->tree, choice, &response, "containers.0.ids", true);
+    return ERR_OK;
 }
 
 /* -- The response to Allocate, as CDI edits ---------------------------------------------------- */
@@ -184,24 +183,18 @@ static enum err allocate(
     AUTO(protobuf_writer_deinit) struct protobuf_writer writer = {0};
     struct tree *tree = &work->tree;
     struct doc options, response;
-    enum err err = device_work_call(work, choice->plugin, "GetDevicePluginOptions", &writer,
-        DEVICE_MESSAGE_OPTIONS, &options, error);
 
-    if (err == ERR_OK && tree_is_true(&options, "preferred") && choice->ids.count < choice->count) {
-        err = ask_preference(work, choice, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(device_work_call(work, choice->plugin, "GetDevicePluginOptions", &writer,
+        DEVICE_MESSAGE_OPTIONS, &options, error));
+    if (tree_is_true(&options, "preferred") && choice->ids.count < choice->count) {
+        TRY(ask_preference(work, choice, error));
     }
     use_ids(tree, choice, choice->plugin, "healthy", true);
     protobuf_writer_init(&writer, DEVICE_WORK_MESSAGE_MAX);
     put_ids(&writer, 1, &choice->ids);
     protobuf_put_head(&writer, 1, writer.size);
-    err = device_work_call(
-        work, choice->plugin, "Allocate", &writer, DEVICE_MESSAGE_ALLOCATED, &response, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(device_work_call(
+        work, choice->plugin, "Allocate", &writer, DEVICE_MESSAGE_ALLOCATED, &response, error));
     if (tree_at(&response, "containers.0") == NULL) {
         return error_set(error, ERR_PROTOCOL, "Allocate returned no container");
     }
@@ -274,20 +267,17 @@ enum err device_work_assign(struct device_work *work, const struct doc *pod,
     struct doc *out_assignments, struct error *error)
 {
     const struct doc *item;
-    enum err err = ERR_OK;
 
     *out_assignments = doc_array();
-    for (uint32_t i = 0;
-         err == ERR_OK && (item = device_state_item(pod, "spec.initContainers", i)) != NULL; i++) {
+    for (uint32_t i = 0; (item = device_state_item(pod, "spec.initContainers", i)) != NULL; i++) {
         bool is_sidecar = TEXT_IS(item, Container.restartPolicy, "Always");
 
-        err = assign_container(work, item, !is_sidecar, out_assignments, error);
+        TRY(assign_container(work, item, !is_sidecar, out_assignments, error));
     }
-    for (uint32_t i = 0;
-         err == ERR_OK && (item = device_state_item(pod, "spec.containers", i)) != NULL; i++) {
-        err = assign_container(work, item, false, out_assignments, error);
+    for (uint32_t i = 0; (item = device_state_item(pod, "spec.containers", i)) != NULL; i++) {
+        TRY(assign_container(work, item, false, out_assignments, error));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err device_work_pre_start(

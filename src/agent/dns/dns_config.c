@@ -6,6 +6,7 @@
 #include "base/doc_yaml.h"
 #include "base/env_address.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/syntax.h"
 
 enum { DNS_PORT = 53, SHOWN_MAX = 100 };
@@ -85,39 +86,35 @@ static enum err read_resolvers(
 static enum err read_upstreams(struct reader *reader, struct bytes text)
 {
     struct doc list;
-    enum err err = doc_yaml_decode(text, reader->arena, &list, reader->error);
 
-    return err != ERR_OK || list.type == DOC_NULL
-               ? err
-               : read_resolvers(reader, &list, &reader->config.upstreams);
+    TRY(doc_yaml_decode(text, reader->arena, &list, reader->error));
+    return list.type == DOC_NULL ? ERR_OK
+                                 : read_resolvers(reader, &list, &reader->config.upstreams);
 }
 
 static enum err read_stubs(struct reader *reader, struct bytes text)
 {
     struct doc map;
-    enum err err = doc_yaml_decode(text, reader->arena, &map, reader->error);
 
-    if (err != ERR_OK || map.type == DOC_NULL) {
-        return err;
+    TRY(doc_yaml_decode(text, reader->arena, &map, reader->error));
+    if (map.type == DOC_NULL) {
+        return ERR_OK;
     }
     if (map.type != DOC_OBJECT || map.count > DNS_CONFIG_STUBS_MAX) {
         return error_set(reader->error, ERR_INVALID,
             "expected a map of at most %d domains, such as {\"corp.example\": [\"192.0.2.53\"]}",
             DNS_CONFIG_STUBS_MAX);
     }
-    for (uint32_t i = 0; i < map.count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < map.count; i++) {
         struct dns_stub *stub = &reader->config.stubs[reader->config.stubs_count++];
 
-        err = read_name(reader, doc_key(&map.members[i]), &stub->domain);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = read_resolvers(reader, &map.members[i].value, &stub->resolvers);
-        if (err == ERR_OK && stub->resolvers.count == 0) {
-            err = refuse(reader, doc_key(&map.members[i]), "has no resolvers");
+        TRY(read_name(reader, doc_key(&map.members[i]), &stub->domain));
+        TRY(read_resolvers(reader, &map.members[i].value, &stub->resolvers));
+        if (stub->resolvers.count == 0) {
+            TRY(refuse(reader, doc_key(&map.members[i]), "has no resolvers"));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Take the next word off `line`; false at its end or at a comment. */
@@ -162,7 +159,6 @@ static enum err read_hosts(struct reader *reader, struct bytes text)
 {
     static const char mark[] = "\xef\xbb\xbf";
     struct bytes line;
-    enum err err = ERR_OK;
 
     /* Each name takes at least two bytes of the text, which bounds the number of hosts. */
     reader->config.hosts =
@@ -173,10 +169,10 @@ static enum err read_hosts(struct reader *reader, struct bytes text)
     if (text_begins(text, mark)) {
         text = bytes_of(text.base + strlen(mark), text.size - strlen(mark));
     }
-    while (err == ERR_OK && text_next(&text, '\n', &line)) {
-        err = read_host_line(reader, line);
+    while (text_next(&text, '\n', &line)) {
+        TRY(read_host_line(reader, line));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_member(struct reader *reader, struct bytes key, struct bytes text)
@@ -207,24 +203,22 @@ enum err dns_config_read(const struct doc *data, const char *cluster_domain, str
 {
     struct reader reader = {.cluster_domain = cluster_domain, .arena = arena, .error = error};
     uint32_t count = data != NULL && data->type == DOC_OBJECT ? data->count : 0;
-    enum err err = ERR_OK;
     size_t size = 0;
 
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         const struct doc_member *member = &data->members[i];
         struct bytes text =
             member->value.type == DOC_STRING ? doc_bytes(&member->value) : bytes_of_string("");
 
         size += text.size;
-        err = size <= DNS_CONFIG_SIZE_MAX
-                  ? read_member(&reader, doc_key(member), text)
-                  : error_set(error, ERR_INVALID, "the data is larger than %u KiB",
-                        DNS_CONFIG_SIZE_MAX >> 10);
+        if (size > DNS_CONFIG_SIZE_MAX) {
+            return error_set(
+                error, ERR_INVALID, "the data is larger than %u KiB", DNS_CONFIG_SIZE_MAX >> 10);
+        }
+        TRY(read_member(&reader, doc_key(member), text));
     }
-    if (err == ERR_OK) {
-        *out_config = reader.config;
-    }
-    return err;
+    *out_config = reader.config;
+    return ERR_OK;
 }
 
 int dns_config_find_stub(const struct dns_config *config, const char *name)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "agent/dns/dns_cache.h"
+#include "base/try.h"
 
 enum { LENGTH_SIZE = 2 /* The length prefix of a message over TCP. */ };
 
@@ -138,12 +139,10 @@ static void on_stream_read(void *data, enum err result, struct bytes chunk)
 /* Encode the query with its TCP length prefix. */
 static enum err write_question(const struct lookup *lookup, struct buffer *message)
 {
-    enum err err = dns_message_write_query(&lookup->ask, message);
-    size_t size = message->size;
+    size_t size;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(dns_message_write_query(&lookup->ask, message));
+    size = message->size;
     if (buffer_reserve(message, LENGTH_SIZE) == NULL) {
         return ERR_NO_MEMORY;
     }
@@ -317,10 +316,10 @@ enum err dns_forwarder_submit(struct dns_forwarder *forwarder, const struct dns_
     uint8_t key[DNS_CACHE_KEY_MAX];
     size_t key_size = dns_cache_key(ask, key);
     struct lookup *lookup = map_get(&forwarder->lookups, bytes_of(key, key_size));
-    enum err err = forwarder->count == 0 ? ERR_UNAVAILABLE : ERR_OK;
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
+    if (forwarder->count == 0) {
+        return ERR_UNAVAILABLE;
     }
     if (forwarder->waiters_count == DNS_WAITERS_MAX) {
         err = ERR_TOO_MANY;

@@ -6,6 +6,7 @@
 
 #include "agent/dns/dns_server_impl.h"
 #include "base/ip.h"
+#include "base/try.h"
 
 enum { ARENA_MAX = 1 << 20, RECORD_SIZE_MIN = 16 };
 
@@ -195,12 +196,8 @@ static void on_received(void *data, const struct env_peer *from, struct bytes me
 static enum err open_sockets(struct dns_server *server, struct error *error)
 {
     const struct dns_server_options *options = &server->options;
-    enum err err =
-        env_udp_bind(options->env, options->address, on_received, server, &server->udp, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_udp_bind(options->env, options->address, on_received, server, &server->udp, error));
     return env_listen(options->env,
         options->tcp_address != NULL ? options->tcp_address : env_udp_address(server->udp),
         dns_server_accepted, server, &server->listener, error);

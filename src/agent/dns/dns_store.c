@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/pack.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 #define MAGIC "reckon names 1\n\n"
 
@@ -175,18 +176,11 @@ static enum err write_whole(struct dns_store *store)
     uint32_t cursor = 0;
     struct bytes key;
     void *record;
-    enum err err = buffer_append(buffer, MAGIC, MAGIC_SIZE);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = begin_block(buffer);
-    while (
-        err == ERR_OK && map_next(&dns_table_zone(store->table)->records, &cursor, &key, &record)) {
-        err = dns_store_encode(buffer, record, true);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(buffer_append(buffer, MAGIC, MAGIC_SIZE));
+    TRY(begin_block(buffer));
+    while (map_next(&dns_table_zone(store->table)->records, &cursor, &key, &record)) {
+        TRY(dns_store_encode(buffer, record, true));
     }
     end_block(buffer, MAGIC_SIZE);
     return ERR_OK;
@@ -271,7 +265,6 @@ static enum err restore(struct dns_store *store)
     struct bytes key;
     void *value;
     uint8_t *at;
-    enum err err = ERR_OK;
 
     env_random(store->env, seed, sizeof seed);
     dns_zone_init(&zone, seed);
@@ -290,24 +283,18 @@ static enum err restore(struct dns_store *store)
         store->size = 0; /* Rewrite the file rather than append to it. */
     }
     store->full_size = store->size;
-    while (err == ERR_OK && map_next(&zone.records, &cursor, &key, &value)) {
+    while (map_next(&zone.records, &cursor, &key, &value)) {
         const struct dns_record *record = value;
-        err = dns_table_restore(store->table, record->entry->name, &record->value);
+
+        TRY(dns_table_restore(store->table, record->entry->name, &record->value));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err start(struct dns_store *store, struct env *env)
 {
-    enum err err = env_timer_create(env, on_due, store, &store->timer);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_worker_create(env, "names", &store->worker);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(env, on_due, store, &store->timer));
+    TRY(env_worker_create(env, "names", &store->worker));
     return restore(store);
 }
 

@@ -8,6 +8,7 @@
 
 #include "agent/network/namespace_budget.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
@@ -86,7 +87,9 @@ static void put(struct builder *builder, const char *name, const struct dns_valu
     }
     err = dns_zone_add(&builder->table->zone, name, value, &record_set->records[record_set->count]);
     record_set->count += err == ERR_OK;
-    builder->err = builder->err == ERR_OK ? err : builder->err;
+    if (builder->err == ERR_OK) {
+        builder->err = err;
+    }
 }
 
 static void free_records(struct dns_table *table, struct record_set *record_set)
@@ -407,7 +410,10 @@ enum err dns_table_set_service(struct dns_table *table, struct bytes key, const 
     err = commit_records(table, service->key, &service->record_set, &builder);
     for (struct list *link = service->slices.next; link != &service->slices; link = link->next) {
         enum err slice_err = write_slice(table, LIST_ITEM(link, struct slice, link));
-        err = err == ERR_OK ? slice_err : err;
+
+        if (err == ERR_OK) {
+            err = slice_err;
+        }
     }
     forget_service(table, service);
     return err;
@@ -535,13 +541,12 @@ static enum err add_static(struct dns_table *table)
         {version, {.type = DNS_TXT, .target = "1.1.0"}},
     };
     struct dns_record *record;
-    enum err err = ERR_OK;
 
     snprintf(version, sizeof version, "dns-version.%s", table->domain);
-    for (size_t i = 0; i < STATIC_RECORDS && err == ERR_OK; i++) {
-        err = dns_zone_add(&table->zone, list[i].name, &list[i].value, &record);
+    for (size_t i = 0; i < STATIC_RECORDS; i++) {
+        TRY(dns_zone_add(&table->zone, list[i].name, &list[i].value, &record));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err dns_table_create(

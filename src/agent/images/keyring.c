@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { TEXT_SIZE_MAX = 4 << 20, LABEL_MAX = 255 };
@@ -20,19 +21,18 @@ enum { TEXT_SIZE_MAX = 4 << 20, LABEL_MAX = 255 };
 static enum err decode_base64(struct bytes text, struct buffer *out)
 {
     AUTO(buffer_deinit) struct buffer plain = {.size_max = TEXT_SIZE_MAX};
-    enum err err = ERR_OK;
 
     while (text.size > 0 && text.base[text.size - 1] == '=') {
         text.size--;
     }
-    for (size_t i = 0; i < text.size && err == ERR_OK; i++) {
+    for (size_t i = 0; i < text.size; i++) {
         uint8_t digit = text.base[i] == '+' ? '-' : text.base[i] == '/' ? '_' : text.base[i];
 
         if (digit != '\r' && digit != '\n') {
-            err = buffer_append(&plain, &digit, 1);
+            TRY(buffer_append(&plain, &digit, 1));
         }
     }
-    return err == ERR_OK ? base64_decode_url_loose(buffer_bytes(&plain), out) : err;
+    return base64_decode_url_loose(buffer_bytes(&plain), out);
 }
 
 /* Normalize a registry key. All aliases of Docker Hub, such as "https://index.docker.io/v1/",
@@ -79,7 +79,6 @@ static enum err read_entry(
     struct bytes user = GET_TEXT(entry, RegistryAuth.username);
     struct bytes password = GET_TEXT(entry, RegistryAuth.password);
     struct bytes both = GET_TEXT(entry, RegistryAuth.auth);
-    enum err err;
 
     if (entry->type != DOC_OBJECT) {
         return ERR_MALFORMED;
@@ -88,10 +87,7 @@ static enum err read_entry(
         const uint8_t *colon;
 
         buffer_init(&plain, TEXT_SIZE_MAX);
-        err = decode_base64(both, &plain);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(decode_base64(both, &plain));
         colon = plain.size == 0 ? NULL : memchr(plain.base, ':', plain.size);
         if (colon == NULL) {
             return ERR_MALFORMED;
@@ -168,9 +164,9 @@ enum err keyring_decode(
     struct keyring *keyring, struct bytes text, const char *secret, struct error *error)
 {
     struct doc doc;
-    enum err err = read_json(text, keyring->arena, &doc, error);
 
-    return err == ERR_OK ? add_all(keyring, GET(&doc, DockerConfig.auths), secret, error) : err;
+    TRY(read_json(text, keyring->arena, &doc, error));
+    return add_all(keyring, GET(&doc, DockerConfig.auths), secret, error);
 }
 
 enum err keyring_add_entries(
@@ -218,8 +214,8 @@ enum err keyring_add_secret(
     if (!is_old) {
         return keyring_decode(keyring, buffer_bytes(&text), secret, error);
     }
-    err = read_json(buffer_bytes(&text), keyring->arena, &entries, error);
-    return err == ERR_OK ? add_all(keyring, &entries, secret, error) : err;
+    TRY(read_json(buffer_bytes(&text), keyring->arena, &entries, error));
+    return add_all(keyring, &entries, secret, error);
 }
 
 enum err keyring_add_unread(struct keyring *keyring, const char *secret)

@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 enum {
     MTU_DEFAULT = 1500,
@@ -27,7 +28,9 @@ enum {
 static void keep(
     struct bridge_snapshot *snapshot, struct buffer *list, const void *item, size_t size)
 {
-    snapshot->err = snapshot->err == ERR_OK ? buffer_append(list, item, size) : snapshot->err;
+    if (snapshot->err == ERR_OK) {
+        snapshot->err = buffer_append(list, item, size);
+    }
 }
 
 static void on_link(void *data, const struct rtnetlink_link *link)
@@ -51,25 +54,16 @@ static void on_route(void *data, const struct rtnetlink_route *route)
 enum err bridge_snapshot_take(
     struct bridge_snapshot *snapshot, struct rtnetlink *rtnetlink, struct error *error)
 {
-    enum err err;
-
     bridge_snapshot_deinit(snapshot);
     *snapshot = (struct bridge_snapshot){.links.size_max = SNAPSHOT_MAX,
         .addresses.size_max = SNAPSHOT_MAX,
         .routes.size_max = SNAPSHOT_MAX};
-    err = rtnetlink_list_links(rtnetlink, on_link, snapshot, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = rtnetlink_list_addresses(rtnetlink, on_address, snapshot, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = rtnetlink_list_routes(rtnetlink, on_route, snapshot, error);
-    return err != ERR_OK || snapshot->err == ERR_OK
-               ? err
-               : error_set(
-                     error, snapshot->err, "listing the network: %s", err_text(snapshot->err));
+    TRY(rtnetlink_list_links(rtnetlink, on_link, snapshot, error));
+    TRY(rtnetlink_list_addresses(rtnetlink, on_address, snapshot, error));
+    TRY(rtnetlink_list_routes(rtnetlink, on_route, snapshot, error));
+    return snapshot->err == ERR_OK ? ERR_OK
+                                   : error_set(error, snapshot->err, "listing the network: %s",
+                                         err_text(snapshot->err));
 }
 
 void bridge_snapshot_deinit(struct bridge_snapshot *snapshot)
@@ -166,16 +160,16 @@ enum err bridge_node_set_sysctls(struct bridge *bridge, struct error *error)
     enum err err = bridge_sysctl_ensure("ipv4/ip_forward", 1, false, error);
 
     tune_conntrack();
-    if (err == ERR_OK && bridge->pods6.base.size > 0 &&
-        !bridge_sysctl_is("ipv6/conf/all/forwarding", '1')) {
-        err = forward_ipv6(error);
+    TRY(err);
+    if (bridge->pods6.base.size > 0 && !bridge_sysctl_is("ipv6/conf/all/forwarding", '1')) {
+        TRY(forward_ipv6(error));
     }
-    if (err != ERR_OK || bridge->mode == BRIDGE_CNI) {
-        return err;
+    if (bridge->mode == BRIDGE_CNI) {
+        return ERR_OK;
     }
-    err = bridge_sysctl_ensure("ipv4/conf/all/route_localnet", 1, false, error);
-    err = err == ERR_OK ? bridge_ignore_routers(bridge->bridge_name, error) : err;
-    return err == ERR_OK ? bridge_ports_check(bridge, error) : err;
+    TRY(bridge_sysctl_ensure("ipv4/conf/all/route_localnet", 1, false, error));
+    TRY(bridge_ignore_routers(bridge->bridge_name, error));
+    return bridge_ports_check(bridge, error);
 }
 
 /* -- Links ------------------------------------------------------------------------------------- */
@@ -226,30 +220,17 @@ static enum err add_bridge(struct bridge *bridge, struct rtnetlink *rtnetlink, s
     /* Without a fixed MAC address, a bridge uses that of a port and changes it as ports come and
      * go. */
     bridge_hardware_of(gateway, hardware);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = rtnetlink_set_hardware(rtnetlink, index, hardware, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = rtnetlink_set_mtu(rtnetlink, index, bridge->mtu, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = rtnetlink_add_address(rtnetlink, index, &own, (uint8_t)bridge->pool.cidr.bits, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = rtnetlink_set_up(rtnetlink, index, error);
-    if (err != ERR_OK || own6.size == 0) {
-        return err;
+    TRY(err);
+    TRY(rtnetlink_set_hardware(rtnetlink, index, hardware, error));
+    TRY(rtnetlink_set_mtu(rtnetlink, index, bridge->mtu, error));
+    TRY(rtnetlink_add_address(rtnetlink, index, &own, (uint8_t)bridge->pool.cidr.bits, error));
+    TRY(rtnetlink_set_up(rtnetlink, index, error));
+    if (own6.size == 0) {
+        return ERR_OK;
     }
     (void)snprintf(path, sizeof path, "ipv6/conf/%s/disable_ipv6", bridge->bridge_name);
-    err = bridge_sysctl(path, "0", error);
-    return err == ERR_OK
-               ? rtnetlink_add_address(rtnetlink, index, &own6, (uint8_t)bridge->pods6.bits, error)
-               : err;
+    TRY(bridge_sysctl(path, "0", error));
+    return rtnetlink_add_address(rtnetlink, index, &own6, (uint8_t)bridge->pods6.bits, error);
 }
 
 /* Set up each pod again whose bridge port is missing or misconfigured. Pods without a network
@@ -279,7 +260,9 @@ static enum err reconnect_pods(struct bridge *bridge, struct rtnetlink *rtnetlin
         err = bridge_is_pinned(path)
                   ? bridge_pod_set_up(bridge, record, first == ERR_OK ? error : &later)
                   : ERR_OK;
-        first = first == ERR_OK ? err : first;
+        if (first == ERR_OK) {
+            first = err;
+        }
     }
     return first;
 }
@@ -302,11 +285,8 @@ static enum err reconcile_links(
     struct bridge *bridge, struct rtnetlink *rtnetlink, struct error *error)
 {
     AUTO(bridge_snapshot_deinit) struct bridge_snapshot snapshot = {0};
-    enum err err = bridge_snapshot_take(&snapshot, rtnetlink, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(bridge_snapshot_take(&snapshot, rtnetlink, error));
     if (bridge->mtu == 0) {
         bridge->mtu = find_mtu(bridge, &snapshot);
     }
@@ -315,20 +295,11 @@ static enum err reconcile_links(
             trace(TRACE_WARNING, "network",
                 "the bridge %s was changed by another process: repairing it", bridge->bridge_name);
         }
-        err = add_bridge(bridge, rtnetlink, error);
-        err = err == ERR_OK ? bridge_ports_update(bridge, rtnetlink, error) : err;
+        TRY(add_bridge(bridge, rtnetlink, error));
+        TRY(bridge_ports_update(bridge, rtnetlink, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = bridge_node_set_sysctls(bridge, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = restore_dns(bridge, &snapshot, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(bridge_node_set_sysctls(bridge, error));
+    TRY(restore_dns(bridge, &snapshot, error));
     return bridge->mode != BRIDGE_CNI ? reconnect_pods(bridge, rtnetlink, &snapshot, error)
                                       : ERR_OK;
 }
@@ -338,11 +309,8 @@ enum err bridge_node_reconcile(struct bridge *bridge, struct error *error)
 {
     AUTO(rtnetlink_close) struct rtnetlink rtnetlink = {0};
     struct error errors[3] = {0};
-    enum err err = rtnetlink_open(&rtnetlink, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(rtnetlink_open(&rtnetlink, error));
     errors[0].code = bridge_filter_update(bridge, &errors[0]);
     errors[1].code = reconcile_links(bridge, &rtnetlink, &errors[1]);
     errors[2].code =
@@ -419,19 +387,14 @@ enum err bridge_configure(struct bridge *bridge, const char *pod_cidrs, struct e
         return error_set(error, err, "podCIDR %s: prefixes of %d to %d bits are supported",
             pod_cidr, ADDRESS_POOL_BITS_MIN, ADDRESS_POOL_BITS_MAX);
     }
-    err = reserve_addresses(bridge, pod_cidr, &pool, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(reserve_addresses(bridge, pod_cidr, &pool, error));
     if (*comma != '\0') {
-        err = read_ipv6(bridge, bytes_of_string(comma + 1), &cidr, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(read_ipv6(bridge, bytes_of_string(comma + 1), &cidr, error));
     }
     bridge->pool = pool;
     bridge_release_load(bridge);
     err = bridge_node_reconcile(bridge, error);
     bridge->is_configured = err == ERR_OK;
-    return err == ERR_OK && bridge->mode == BRIDGE_CNI ? cni_check(&bridge->cni, error) : err;
+    TRY(err);
+    return bridge->mode == BRIDGE_CNI ? cni_check(&bridge->cni, error) : ERR_OK;
 }

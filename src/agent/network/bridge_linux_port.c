@@ -6,6 +6,7 @@
 #include "agent/network/isolation/source_filter.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 
 /* Whether bridged frames pass through netfilter (br_netfilter). If so, the kernel delivers packets
  * that were translated to another pod directly on the bridge, so ports must not be isolated. Once
@@ -36,22 +37,23 @@ static enum err enable_proxy_arp(const struct bridge *bridge, struct error *erro
         {"conf", "proxy_arp_pvlan", 1},
     };
     char path[NETWORK_PATH_MAX];
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0] && err == ERR_OK; i++) {
+    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
         snprintf(path, sizeof path, "ipv4/%s/%s/%s", settings[i].directory, bridge->bridge_name,
             settings[i].name);
-        err = bridge_sysctl_ensure(path, settings[i].value, false, error);
+        TRY(bridge_sysctl_ensure(path, settings[i].value, false, error));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err set_all(struct bridge *bridge, struct rtnetlink *rtnetlink, struct error *error)
 {
-    enum err err = bridge->are_ports_apart ? enable_proxy_arp(bridge, error) : ERR_OK;
+    enum err err;
 
-    for (struct list *link = bridge->pods.next; link != &bridge->pods && err == ERR_OK;
-         link = link->next) {
+    if (bridge->are_ports_apart) {
+        TRY(enable_proxy_arp(bridge, error));
+    }
+    for (struct list *link = bridge->pods.next; link != &bridge->pods; link = link->next) {
         const struct pod_record *record = LIST_ITEM(link, struct pod_record, link);
         char name[IF_NAMESIZE];
         uint32_t index;
@@ -63,9 +65,11 @@ static enum err set_all(struct bridge *bridge, struct rtnetlink *rtnetlink, stru
         }
         /* Ignore a link that is missing or detached: its pod is being set up or removed, or the
          * link awaits repair. */
-        err = err == ERR_NOT_FOUND || err == ERR_UNSUPPORTED ? ERR_OK : err;
+        if (err != ERR_NOT_FOUND && err != ERR_UNSUPPORTED) {
+            TRY(err);
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Disable IPv6 bridge filtering while ports are isolated, because isolation applies to both IP
@@ -84,12 +88,9 @@ enum err bridge_ports_update(
 {
     bool is_filtering = does_bridge_filter(bridge);
     uint32_t index;
-    enum err err = rtnetlink_find(rtnetlink, bridge->bridge_name, &index, error);
 
-    err = err == ERR_OK ? rtnetlink_set_filtering(rtnetlink, index, is_filtering, error) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(rtnetlink_find(rtnetlink, bridge->bridge_name, &index, error));
+    TRY(rtnetlink_set_filtering(rtnetlink, index, is_filtering, error));
     bridge->is_filtering = is_filtering;
     bridge->are_ports_apart = !is_filtering;
     align_ipv6(bridge);
@@ -99,14 +100,13 @@ enum err bridge_ports_update(
 enum err bridge_ports_check(struct bridge *bridge, struct error *error)
 {
     AUTO(rtnetlink_close) struct rtnetlink rtnetlink = {0};
-    enum err err;
 
     if (are_ports_current(bridge)) {
         align_ipv6(bridge);
         return bridge->are_ports_apart ? enable_proxy_arp(bridge, error) : ERR_OK;
     }
-    err = rtnetlink_open(&rtnetlink, error);
-    return err == ERR_OK ? bridge_ports_update(bridge, &rtnetlink, error) : err;
+    TRY(rtnetlink_open(&rtnetlink, error));
+    return bridge_ports_update(bridge, &rtnetlink, error);
 }
 
 /* Configure a new bridge port. The existing ports are updated first if bridge filtering has changed
@@ -114,13 +114,10 @@ enum err bridge_ports_check(struct bridge *bridge, struct error *error)
 enum err bridge_port_add(
     struct bridge *bridge, struct rtnetlink *rtnetlink, uint32_t index, struct error *error)
 {
-    enum err err = ERR_OK;
-
     if (!are_ports_current(bridge)) {
-        err = bridge_ports_update(bridge, rtnetlink, error);
+        TRY(bridge_ports_update(bridge, rtnetlink, error));
     }
-    return err == ERR_OK ? rtnetlink_set_port(rtnetlink, index, bridge->are_ports_apart, error)
-                         : err;
+    return rtnetlink_set_port(rtnetlink, index, bridge->are_ports_apart, error);
 }
 
 /* -- Source addresses -------------------------------------------------------------------------- */

@@ -11,6 +11,7 @@
 #include "agent/network/conntrack_linux.h"
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 enum { FREED_SIZE_MAX = ADDRESS_POOL_FREED_MAX * IP_V4_SIZE };
 
@@ -42,16 +43,13 @@ static enum err save_freed(const struct bridge *bridge, const char *path)
     AUTO(env_file_close) struct env_file *file = NULL;
     uint8_t addresses[FREED_SIZE_MAX];
     struct bytes contents = {.base = addresses, .size = (size_t)pool->freed_count * IP_V4_SIZE};
-    enum err err = env_file_open(bridge->env, path, ENV_FILE_CREATE, &file, NULL);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_file_open(bridge->env, path, ENV_FILE_CREATE, &file, NULL));
     for (size_t i = 0; i < pool->freed_count; i++) {
         bytes_put_u32(&addresses[i * IP_V4_SIZE], pool->cidr.base + pool->freed[i]);
     }
-    err = env_file_write(file, 0, &contents, 1);
-    return err == ERR_OK ? env_file_truncate(file, contents.size) : err;
+    TRY(env_file_write(file, 0, &contents, 1));
+    return env_file_truncate(file, contents.size);
 }
 
 void bridge_release_address(struct bridge *bridge, uint32_t address)

@@ -236,7 +236,9 @@ enum err bridge_repair_start(struct bridge *bridge, struct error *error)
     peer_probe_init(&repair->probe, &gateway, bridge->agent_port);
     bridge->repair = repair;
     err = env_timer_create(bridge->env, on_soon, repair, &repair->soon);
-    err = err == ERR_OK ? env_timer_create(bridge->env, on_tick, repair, &repair->tick) : err;
+    if (err == ERR_OK) {
+        err = env_timer_create(bridge->env, on_tick, repair, &repair->tick);
+    }
     err = err == ERR_OK
               ? host_watch_create(bridge->env, on_changed, repair, &repair->watch, error)
               : error_set(error, err, "cannot create the network timers: %s", err_text(err));

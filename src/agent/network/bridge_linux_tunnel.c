@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 
 enum { VNI = 7420, OVERHEAD = 50, PEERS_SIZE_MAX = 64 << 20 };
 
@@ -41,13 +42,8 @@ static enum err create(const struct bridge *bridge, struct rtnetlink *rtnetlink,
     enum err err = bridge_link_delete(rtnetlink, NETWORK_TUNNEL, error);
 
     *out_link = (struct rtnetlink_link){0};
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = rtnetlink_add_vxlan(rtnetlink, &vxlan, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(rtnetlink_add_vxlan(rtnetlink, &vxlan, error));
     return rtnetlink_find(rtnetlink, NETWORK_TUNNEL, &out_link->index, error);
 }
 
@@ -59,18 +55,14 @@ static enum err set_addresses(const struct bridge *bridge, struct rtnetlink *rtn
     const struct cidr *pods = &bridge->pool.cidr;
     struct ip own = ip_of_v4(pods->base);
     struct ip own6 = bridge_pod_address6(bridge, pods->base + (1u << (32 - pods->bits)) - 1);
-    enum err err = ERR_OK;
 
     if (bridge_snapshot_holder(snapshot, &own) != index) {
-        err = rtnetlink_add_address(rtnetlink, index, &own, IP_V4_SIZE * 8, error);
+        TRY(rtnetlink_add_address(rtnetlink, index, &own, IP_V4_SIZE * 8, error));
     }
-    if (err != ERR_OK || own6.size == 0 || bridge_snapshot_holder(snapshot, &own6) == index) {
-        return err;
+    if (own6.size == 0 || bridge_snapshot_holder(snapshot, &own6) == index) {
+        return ERR_OK;
     }
-    err = bridge_sysctl("ipv6/conf/" NETWORK_TUNNEL "/disable_ipv6", "0", error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(bridge_sysctl("ipv6/conf/" NETWORK_TUNNEL "/disable_ipv6", "0", error));
     return rtnetlink_add_address(rtnetlink, index, &own6, IP_V6_SIZE * 8, error);
 }
 
@@ -80,33 +72,20 @@ static enum err set_link(const struct bridge *bridge, struct rtnetlink *rtnetlin
     const struct rtnetlink_link *found = bridge_snapshot_link(snapshot, NETWORK_TUNNEL);
     struct rtnetlink_link link = found != NULL ? *found : (struct rtnetlink_link){0};
     uint8_t hardware[RTNETLINK_HARDWARE_SIZE];
-    enum err err = ERR_OK;
 
     *out_index = 0;
     hardware_of(&bridge->address, hardware);
     if (ip_compare(&link.local, &bridge->address) != 0) {
-        err = create(bridge, rtnetlink, &link, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(create(bridge, rtnetlink, &link, error));
     }
     if (memcmp(link.hardware, hardware, sizeof hardware) != 0) {
-        err = rtnetlink_set_hardware(rtnetlink, link.index, hardware, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(rtnetlink_set_hardware(rtnetlink, link.index, hardware, error));
     }
     if (link.mtu != bridge->mtu - OVERHEAD) {
-        err = rtnetlink_set_mtu(rtnetlink, link.index, bridge->mtu - OVERHEAD, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(rtnetlink_set_mtu(rtnetlink, link.index, bridge->mtu - OVERHEAD, error));
     }
     if (!link.is_up) {
-        err = rtnetlink_set_up(rtnetlink, link.index, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(rtnetlink_set_up(rtnetlink, link.index, error));
     }
     *out_index = link.index;
     return set_addresses(bridge, rtnetlink, snapshot, link.index, error);
@@ -131,8 +110,9 @@ static void add_peer(void *data, const struct rtnetlink_peer *peer)
 {
     struct peers *peers = data;
 
-    peers->err =
-        peers->err == ERR_OK ? buffer_append(&peers->items, peer, sizeof *peer) : peers->err;
+    if (peers->err == ERR_OK) {
+        peers->err = buffer_append(&peers->items, peer, sizeof *peer);
+    }
 }
 
 static int compare_peers(const void *a, const void *b)
@@ -147,18 +127,17 @@ static enum err change_missing(struct rtnetlink *rtnetlink, uint32_t index,
 {
     const struct rtnetlink_peer *items = (const void *)peers->items.base;
     size_t count = others->items.size / sizeof *items;
-    enum err err = ERR_OK;
 
     if (count > 0) {
         qsort(others->items.base, count, sizeof *items, compare_peers);
     }
-    for (size_t i = 0; i < peers->items.size / sizeof *items && err == ERR_OK; i++) {
+    for (size_t i = 0; i < peers->items.size / sizeof *items; i++) {
         if (count == 0 ||
             bsearch(&items[i], others->items.base, count, sizeof *items, compare_peers) == NULL) {
-            err = change(rtnetlink, index, &items[i], error);
+            TRY(change(rtnetlink, index, &items[i], error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err bridge_tunnel_reconcile(struct bridge *bridge, struct rtnetlink *rtnetlink,
@@ -181,19 +160,11 @@ enum err bridge_tunnel_reconcile(struct bridge *bridge, struct rtnetlink *rtnetl
             add_peer(&desired, &peer);
         }
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = rtnetlink_list_peers(rtnetlink, *out_index, add_peer, &found, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(rtnetlink_list_peers(rtnetlink, *out_index, add_peer, &found, error));
     if (desired.err != ERR_OK || found.err != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory for the tunnel's peers");
     }
-    err = change_missing(rtnetlink, *out_index, &found, &desired, rtnetlink_remove_peer, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(change_missing(rtnetlink, *out_index, &found, &desired, rtnetlink_remove_peer, error));
     return change_missing(rtnetlink, *out_index, &desired, &found, rtnetlink_set_peer, error);
 }

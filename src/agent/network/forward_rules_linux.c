@@ -8,6 +8,7 @@
 #include "agent/network/nftables_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 
 #define LISTING_MAX (4u << 20)
 
@@ -114,15 +115,13 @@ static enum err open_family(const char *bridge, const char *family, struct error
 
 enum err forward_rules_open(const char *bridge, struct error *error)
 {
-    enum err err = ERR_OK;
-
     if (!has_filter_table()) {
         return ERR_OK;
     }
-    for (size_t i = 0; i < FAMILIES && err == ERR_OK; i++) {
-        err = open_family(bridge, families[i], error);
+    for (size_t i = 0; i < FAMILIES; i++) {
+        TRY(open_family(bridge, families[i], error));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err close_chain(
@@ -134,12 +133,11 @@ static enum err close_chain(
     struct bytes line;
     char command[256];
     struct error none;
-    enum err err = ERR_OK;
 
     if (list_chain(family, chain, &text, &none) == ERR_OK) {
         rest = buffer_bytes(&text);
     }
-    while (err == ERR_OK && text_next(&rest, '\n', &line)) {
+    while (text_next(&rest, '\n', &line)) {
         const uint8_t *at = memmem(line.base, line.size, mark, sizeof mark - 1);
 
         if (at != NULL &&
@@ -147,18 +145,16 @@ static enum err close_chain(
             at += sizeof mark - 1;
             (void)snprintf(command, sizeof command, "delete rule %s filter %s handle %.*s", family,
                 chain, (int)(line.base + line.size - at), (const char *)at);
-            err = nftables_run(command, error);
+            TRY(nftables_run(command, error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err forward_rules_close(const char *bridge, struct error *error)
 {
-    enum err err = ERR_OK;
-
-    for (size_t i = 0; i < FAMILIES * CHAINS && err == ERR_OK; i++) {
-        err = close_chain(bridge, families[i / CHAINS], chains[i % CHAINS].name, error);
+    for (size_t i = 0; i < FAMILIES * CHAINS; i++) {
+        TRY(close_chain(bridge, families[i / CHAINS], chains[i % CHAINS].name, error));
     }
-    return err;
+    return ERR_OK;
 }

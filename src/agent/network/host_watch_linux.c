@@ -175,7 +175,9 @@ enum err host_watch_create(struct env *env, host_watch_fn on_changed, void *data
                                                         RTMGRP_IPV6_IFADDR | RTMGRP_IPV6_ROUTE);
         err = watch->files[i].fd < 0 ? err_from_errno(errno) : err;
     }
-    err = err == ERR_OK ? env_worker_create(env, "host-watch", &watch->worker) : err;
+    if (err == ERR_OK) {
+        err = env_worker_create(env, "host-watch", &watch->worker);
+    }
     if (err != ERR_OK) {
         host_watch_destroy(&watch);
         return error_set(error, err, "cannot watch the network: %s", err_text(err));

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/try.h"
+
 struct number_range number_ranges_of_network(const struct ip_network *network)
 {
     unsigned host_bits = network->base.size * 8u - network->bits;
@@ -83,14 +85,13 @@ enum err number_ranges_write(
     const struct number_range *items, uint32_t count, unsigned size, struct buffer *out)
 {
     const char *before = count > 1 ? "{ " : "";
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
-        err = write_number(before, items[i].first, size, out);
-        if (err == ERR_OK && items[i].last != items[i].first) {
-            err = write_number("-", items[i].last, size, out);
+    for (uint32_t i = 0; i < count; i++) {
+        TRY(write_number(before, items[i].first, size, out));
+        if (items[i].last != items[i].first) {
+            TRY(write_number("-", items[i].last, size, out));
         }
         before = ", ";
     }
-    return err == ERR_OK && count > 1 ? buffer_append(out, " }", 2) : err;
+    return count > 1 ? buffer_append(out, " }", 2) : ERR_OK;
 }

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 #include "schema/pod/named_ports.h"
@@ -60,10 +61,10 @@ static enum err keep_ranges(struct policy *policy, struct number_range *items, u
     unsigned size, struct bytes *out_text)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = POLICY_MEMORY_MAX};
-    enum err err = number_ranges_write(items, number_ranges_merge(items, count), size, &text);
 
-    if (err != ERR_OK || count == 0) {
-        return err;
+    TRY(number_ranges_write(items, number_ranges_merge(items, count), size, &text));
+    if (count == 0) {
+        return ERR_OK;
     }
     *out_text = bytes_of(arena_copy(&policy->arena, buffer_bytes(&text)), text.size);
     return out_text->base == NULL ? arena_refusal(&policy->arena, text.size) : ERR_OK;
@@ -117,26 +118,22 @@ static enum err read_blocks(
 static enum err read_selector(
     struct policy *policy, const struct doc *doc, struct label_selector *out_selector)
 {
-    enum err err =
-        label_selector_read(doc == NULL ? &everything : doc, &policy->arena, out_selector);
-
-    for (uint32_t i = 0; err == ERR_OK && i < out_selector->count; i++) {
+    TRY(label_selector_read(doc == NULL ? &everything : doc, &policy->arena, out_selector));
+    for (uint32_t i = 0; i < out_selector->count; i++) {
         policy->cost.terms +=
             out_selector->items[i].value_count + (out_selector->items[i].value_count == 0);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_peers(struct policy *policy, const struct doc *peers, struct policy_rule *rule)
 {
-    enum err err = ERR_OK;
-
     rule->is_any_peer = tree_count(peers) == 0;
     rule->peers = arena_alloc_array(&policy->arena, tree_count(peers), sizeof *rule->peers);
     if (rule->peers == NULL) {
         return arena_refusal(&policy->arena, tree_count(peers) * sizeof *rule->peers);
     }
-    for (uint32_t i = 0; i < tree_count(peers) && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < tree_count(peers); i++) {
         const struct doc *namespaces =
             GET(&peers->elements[i], NetworkPolicyPeer.namespaceSelector);
         struct peer *peer = &rule->peers[rule->peers_count];
@@ -147,16 +144,14 @@ static enum err read_peers(struct policy *policy, const struct doc *peers, struc
         rule->peers_count++;
         policy->cost.terms++;
         *peer = (struct peer){.has_namespaces = namespaces != NULL};
-        err = read_selector(
-            policy, GET(&peers->elements[i], NetworkPolicyPeer.podSelector), &peer->pods);
-        if (err == ERR_OK) {
-            err = read_selector(policy, namespaces, &peer->namespaces);
-        }
+        TRY(read_selector(
+            policy, GET(&peers->elements[i], NetworkPolicyPeer.podSelector), &peer->pods));
+        TRY(read_selector(policy, namespaces, &peer->namespaces));
     }
-    for (int i = 0; i < SERVICE_RULES_FAMILIES && err == ERR_OK; i++) {
-        err = read_blocks(policy, peers, service_rules_families[i].size, &rule->blocks[i]);
+    for (int i = 0; i < SERVICE_RULES_FAMILIES; i++) {
+        TRY(read_blocks(policy, peers, service_rules_families[i].size, &rule->blocks[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 static int compare_names(const void *a, const void *b)
@@ -221,27 +216,18 @@ static enum err read_ports(struct policy *policy, const struct doc *ports, struc
 /* Append a line to the text that is hashed into a set's name. */
 static enum err describe(struct buffer *text, struct bytes part)
 {
-    enum err err = part.size == 0 ? ERR_OK : buffer_append(text, part.base, part.size);
-
-    return err == ERR_OK ? buffer_append(text, "\n", 1) : err;
+    if (part.size != 0) {
+        TRY(buffer_append(text, part.base, part.size));
+    }
+    return buffer_append(text, "\n", 1);
 }
 
 static enum err describe_peer(
     const struct policy *policy, const struct peer *peer, struct buffer *text)
 {
-    enum err err = label_selector_write(&peer->pods, text);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = describe(text, bytes_of(NULL, 0));
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = label_selector_write(&peer->namespaces, text);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(label_selector_write(&peer->pods, text));
+    TRY(describe(text, bytes_of(NULL, 0)));
+    TRY(label_selector_write(&peer->namespaces, text));
     return describe(text, peer->has_namespaces ? bytes_of_string("*") : policy->namespace);
 }
 

@@ -10,6 +10,8 @@
 #include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
 
+#include "base/try.h"
+
 /* The handle tells our filter from those of other programs. */
 enum { PRIORITY = 1, HANDLE = 0x726b };
 
@@ -48,11 +50,9 @@ enum err rtnetlink_set_filter(struct rtnetlink *rtnetlink, uint32_t index, struc
     struct rtnetlink_ask ask;
     struct nlmsghdr *head = &ask.message.head;
     struct nlattr *options;
-    enum err err = add_qdisc(rtnetlink, index, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(add_qdisc(rtnetlink, index, error));
     begin_filter(
         &ask, RTM_NEWTFILTER, NLM_F_CREATE | (replaces ? NLM_F_REPLACE : NLM_F_EXCL), index);
     options = mnl_attr_nest_start(head, TCA_OPTIONS);
@@ -67,11 +67,9 @@ enum err rtnetlink_set_filter(struct rtnetlink *rtnetlink, uint32_t index, struc
 enum err rtnetlink_remove_filter(struct rtnetlink *rtnetlink, uint32_t index, struct error *error)
 {
     struct rtnetlink_ask ask;
-    enum err err = add_qdisc(rtnetlink, index, error); /* Without it, the error is ambiguous. */
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(add_qdisc(rtnetlink, index, error)); /* Without it, the error is ambiguous. */
     begin_filter(&ask, RTM_DELTFILTER, 0, index);
     err = rtnetlink_ask_send(&ask, rtnetlink, "removing a BPF classifier", error);
     return err == ERR_NOT_FOUND ? ERR_OK : err;

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 
 #define ABSENT 0 /* Value of entry.known if the kernel lacks the entry. */
 
@@ -219,27 +220,24 @@ static enum err add_claim(
 {
     struct claim *claim = &owner->claims[owner->count];
     struct bytes value = put(texts, rule->value);
-    enum err err;
 
     *claim =
         (struct claim){.owner = owner, .value = value.base, .value_size = (uint32_t)value.size};
-    err = find(table, rule, &claim->entry);
-    if (err == ERR_OK) {
-        insert(claim);
-        owner->count++;
-    }
-    return err;
+    TRY(find(table, rule, &claim->entry));
+    insert(claim);
+    owner->count++;
+    return ERR_OK;
 }
 
 static enum err replace_owner(struct rule_table *table, struct owner *owner)
 {
     struct owner *before = map_get(&table->owners, owner->key);
-    enum err err = map_set(&table->owners, owner->key, owner);
 
-    if (err == ERR_OK && before != NULL) {
+    TRY(map_set(&table->owners, owner->key, owner));
+    if (before != NULL) {
         withdraw(table, before);
     }
-    return err;
+    return ERR_OK;
 }
 
 static bool has_room(
@@ -257,11 +255,9 @@ enum err rule_table_claim(
 {
     struct owner *owner;
     uint8_t *texts;
-    enum err err = rules->err;
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(rules->err);
     if (rules->count == 0) {
         owner = map_remove(&table->owners, key);
         if (owner != NULL) {
@@ -314,13 +310,11 @@ void rule_table_unlearn(struct rule_table *table)
 enum err rule_table_learn(struct rule_table *table, const struct rule *rule)
 {
     struct entry *entry;
-    enum err err = find(table, rule, &entry);
 
-    if (err == ERR_OK) {
-        entry->known = hash_of(table, rule->kind, rule->value);
-        update_due(table, entry);
-    }
-    return err;
+    TRY(find(table, rule, &entry));
+    entry->known = hash_of(table, rule->kind, rule->value);
+    update_due(table, entry);
+    return ERR_OK;
 }
 
 /* -- The difference ---------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include "base/buffer.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "schema/network/port_list.h"
@@ -465,9 +466,7 @@ static void add_cluster_fronts(struct plan *plan)
 static enum err write_source_filter(
     const struct service_rules_family *family, const struct doc *ranges, struct buffer *body)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; i < tree_count(ranges) && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < tree_count(ranges); i++) {
         struct ip_network network;
         char text[IP_TEXT_MAX];
         char line[IP_TEXT_MAX + 32];
@@ -478,10 +477,10 @@ static enum err write_source_filter(
             ip_write(&network.base, text);
             snprintf(
                 line, sizeof line, "%s saddr %s/%u return\n", family->field, text, network.bits);
-            err = buffer_append(body, line, strlen(line));
+            TRY(buffer_append(body, line, strlen(line)));
         }
     }
-    return err == ERR_OK ? buffer_append(body, "drop", 4) : err;
+    return buffer_append(body, "drop", 4);
 }
 
 /* The list loadBalancerSourceRanges or, if that is empty, the items of the older annotation. */

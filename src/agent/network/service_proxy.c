@@ -12,6 +12,7 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 #define DNS_SERVICE "kube-system/kube-dns"
@@ -524,11 +525,7 @@ void service_proxy_begin(struct service_proxy *proxy)
 
 static enum err start(struct service_proxy *proxy, struct env *env)
 {
-    enum err err = env_timer_create(env, on_timer_expired, proxy, &proxy->timer);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(env, on_timer_expired, proxy, &proxy->timer));
     return env_timer_create(env, on_retry_due, proxy, &proxy->retry);
 }
 

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 
 #define VERSION "version-"
 #define COMPLETE "complete"
@@ -143,45 +144,38 @@ static enum err write_body(const struct service_rules_table *table, struct buffe
         "  %s saddr . %s daddr @itself masquerade\n"
         " }\n",
         bridge, bridge, bridge, bridge, ip, ip, ip, ip, ip, ip, table->family->any, bridge, ip, ip);
-    /* clang-format on */
-    enum err err =
-        size < (int)sizeof hooks ? append(buffer, rests[number_of(table->family)]) : ERR_TOO_BIG;
 
-    return err == ERR_OK ? append(buffer, hooks) : err;
+    /* clang-format on */
+    if (size >= (int)sizeof hooks) {
+        return ERR_TOO_BIG;
+    }
+    TRY(append(buffer, rests[number_of(table->family)]));
+    return append(buffer, hooks);
 }
 
 static enum err find_version(const struct service_rules_table *table, char out_name[NAME_MAX_SIZE])
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = TABLE_SIZE_MAX};
     uint8_t hash[SHA256_SIZE];
-    enum err err = write_body(table, &body);
 
-    if (err == ERR_OK) {
-        sha256_of(buffer_bytes(&body), hash);
-        memcpy(out_name, VERSION, sizeof VERSION);
-        text_write_hex(bytes_of(hash, VERSION_DIGITS / 2), &out_name[sizeof VERSION - 1]);
-        out_name[sizeof VERSION - 1 + VERSION_DIGITS] = '\0';
-    }
-    return err;
+    TRY(write_body(table, &body));
+    sha256_of(buffer_bytes(&body), hash);
+    memcpy(out_name, VERSION, sizeof VERSION);
+    text_write_hex(bytes_of(hash, VERSION_DIGITS / 2), &out_name[sizeof VERSION - 1]);
+    out_name[sizeof VERSION - 1 + VERSION_DIGITS] = '\0';
+    return ERR_OK;
 }
 
 enum err service_rules_write_table(const struct service_rules_table *table, struct buffer *buffer)
 {
     const char *name = table->family->table;
     char text[256];
-    enum err err;
 
     /* A table is made before it is deleted, so that the deletion cannot fail. */
     (void)snprintf(
         text, sizeof text, "table %s {\n}\ndelete table %s\ntable %s {\n", name, name, name);
-    err = append(buffer, text);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = write_body(table, buffer);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(append(buffer, text));
+    TRY(write_body(table, buffer));
     return append(buffer, "}\n");
 }
 
@@ -191,11 +185,8 @@ enum err service_rules_write_completion(
     const struct service_rules_family *family = table->family;
     char version[NAME_MAX_SIZE];
     char text[256];
-    enum err err = find_version(table, version);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_version(table, version));
     (void)snprintf(text, sizeof text,
         "add chain %s %s\nadd element %s " COMPLETE " { %s : goto checked }\n", family->table,
         version, family->table, family->any);
@@ -238,17 +229,18 @@ static enum err emit_element(struct reader *reader, struct bytes text)
 static enum err read_elements(struct reader *reader, struct bytes line)
 {
     struct bytes part;
-    enum err err = ERR_OK;
 
     if (line.size > 0 && line.base[line.size - 1] == '}') {
         line.size--;
         reader->is_in_elements = false;
     }
-    while (err == ERR_OK && text_next(&line, ',', &part)) {
+    while (text_next(&line, ',', &part)) {
         part = text_trim(part);
-        err = part.size == 0 ? ERR_OK : emit_element(reader, part);
+        if (part.size != 0) {
+            TRY(emit_element(reader, part));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_line(struct reader *reader, struct bytes line)
@@ -290,10 +282,11 @@ enum err service_rules_read_table(const struct service_rules_table *table, struc
     arena_init(&arena, RULE_TEXT_MAX);
     *out_is_ours = err == ERR_OK && listing.size > 0 &&
                    memmem(listing.base, listing.size, version, strlen(version)) != NULL;
-    while (*out_is_ours && err == ERR_OK && text_next(&listing, '\n', &line)) {
-        err = read_line(&reader, line);
+    TRY(err);
+    while (*out_is_ours && text_next(&listing, '\n', &line)) {
+        TRY(read_line(&reader, line));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Shared chains ----------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 
 #include "agent/c_string.h"
 #include "base/text.h"
+#include "base/try.h"
 
 struct reader {
     struct bytes rest;
@@ -89,7 +90,6 @@ enum err env_file_find(struct bytes text, struct bytes name, struct arena *arena
         struct bytes found, value;
         const uint8_t *equals;
         size_t end;
-        enum err err;
 
         skip(&reader, count_blanks(reader.rest));
         end = find_end(reader.rest);
@@ -105,10 +105,7 @@ enum err env_file_find(struct bytes text, struct bytes name, struct arena *arena
         }
         found = bytes_of(reader.rest.base, (size_t)(equals - reader.rest.base));
         skip(&reader, found.size + 1);
-        err = read_value(&reader, &value);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(read_value(&reader, &value));
         if (bytes_are_equal(found, name)) {
             return c_string_copy(value, "a value in the env file", arena, out_value, error);
         }

@@ -11,6 +11,7 @@
 #include "api/http/http_head.h"
 #include "base/kubernetes_version.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/tree.h"
 
@@ -236,12 +237,11 @@ static bool is_clean(struct bytes text)
 static enum err add_field(struct buffer *fields, struct bytes name, struct bytes value)
 {
     const struct bytes parts[] = {name, bytes_of_string(": "), value, bytes_of_string("\r\n")};
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0] && err == ERR_OK; i++) {
-        err = buffer_append(fields, parts[i].base, parts[i].size);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        TRY(buffer_append(fields, parts[i].base, parts[i].size));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A probe can replace these headers, or remove them with an empty value. */
@@ -282,19 +282,18 @@ static enum err write_field(
 static enum err write_fields(struct network_probe *probe, const struct doc *headers)
 {
     bool is_given[DEFAULTS] = {false};
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < tree_count(headers) && err == ERR_OK; i++) {
-        err = write_field(probe, tree_text(&headers->elements[i], "name"),
-            tree_text(&headers->elements[i], "value"), is_given);
+    for (uint32_t i = 0; i < tree_count(headers); i++) {
+        TRY(write_field(probe, tree_text(&headers->elements[i], "name"),
+            tree_text(&headers->elements[i], "value"), is_given));
     }
-    for (size_t i = 0; i < DEFAULTS && err == ERR_OK; i++) {
+    for (size_t i = 0; i < DEFAULTS; i++) {
         if (!is_given[i]) {
-            err = add_field(&probe->fields, bytes_of_string(defaults[i].name),
-                bytes_of_string(defaults[i].value));
+            TRY(add_field(&probe->fields, bytes_of_string(defaults[i].name),
+                bytes_of_string(defaults[i].value)));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static void send_request(struct network_probe *probe)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/try.h"
 
 enum { DEFAULT_PORT = 80, DEFAULT_TLS_PORT = 443 };
 
@@ -216,8 +217,9 @@ enum err probe_target_follow(
         err = take_authority(&next, &location);
     }
     query = cut(&location, '?');
-    if (err != ERR_OK || !is_reference(location)) {
-        return err != ERR_OK ? err : ERR_MALFORMED;
+    TRY(err);
+    if (!is_reference(location)) {
+        return ERR_MALFORMED;
     }
     if (location.size == 0 && !names_host) {
         location = own;
@@ -233,10 +235,8 @@ enum err probe_target_follow(
     put_resolved(&writer, location);
     put_reference(&writer, bytes_of(NULL, 0), query);
     writer.is_full = writer.is_full || whole.is_full;
-    err = take(&next, &writer);
-    if (err == ERR_OK) {
-        *target = next;
-        *out_names_host = names_host;
-    }
-    return err;
+    TRY(take(&next, &writer));
+    *target = next;
+    *out_names_host = names_host;
+    return ERR_OK;
 }

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 
@@ -87,19 +88,18 @@ static enum err encode(const struct pod_results *pods, const struct pod_spec *sp
         tree_set(&tree, &record, "message", doc_text(life->end_message));
         tree_set(&tree, &record, "disrupted", doc_bool(life->is_disrupted));
     }
-    return tree.err != ERR_OK ? tree.err : doc_json_encode(&record, DOC_JSON_COMPACT, out);
+    TRY(tree.err);
+    return doc_json_encode(&record, DOC_JSON_COMPACT, out);
 }
 
 static enum err keep_newer_half(struct env_file *file, uint64_t size)
 {
     uint8_t text[HALF];
     struct bytes half = {.base = text};
-    enum err err = env_file_read(file, size - HALF, text, HALF, &half.size);
 
-    if (err == ERR_OK) {
-        err = env_file_write(file, 0, &half, 1);
-    }
-    return err == ERR_OK ? env_file_truncate(file, HALF) : err;
+    TRY(env_file_read(file, size - HALF, text, HALF, &half.size));
+    TRY(env_file_write(file, 0, &half, 1));
+    return env_file_truncate(file, HALF);
 }
 
 /* The line feed comes first, so that a torn line does not spoil the next one. */
@@ -107,13 +107,13 @@ static enum err append_line(struct env_file *file, struct bytes line)
 {
     const struct bytes parts[] = {bytes_of_string("\n"), line};
     uint64_t size = 0;
-    enum err err = env_file_size(file, &size);
 
-    if (err == ERR_OK && size + line.size >= POD_RESULTS_FILE_MAX) {
-        err = keep_newer_half(file, size);
+    TRY(env_file_size(file, &size));
+    if (size + line.size >= POD_RESULTS_FILE_MAX) {
+        TRY(keep_newer_half(file, size));
         size = HALF;
     }
-    return err == ERR_OK ? env_file_write(file, size, parts, 2) : err;
+    return env_file_write(file, size, parts, 2);
 }
 
 enum err pod_results_add(
@@ -122,15 +122,12 @@ enum err pod_results_add(
     AUTO(buffer_deinit) struct buffer line = {.size_max = HALF - 1};
     AUTO(env_file_close) struct env_file *file = NULL;
     char directory[PATH_MAX];
-    enum err err = encode(pods, spec, life, &line);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(encode(pods, spec, life, &line));
     (void)snprintf(directory, sizeof directory, DIRECTORY, pods->data_dir);
     (void)!env_dir_make(pods->env, directory);
-    err = open_file(pods, spec->uid, ENV_FILE_CREATE, &file);
-    return err == ERR_OK ? append_line(file, buffer_bytes(&line)) : err;
+    TRY(open_file(pods, spec->uid, ENV_FILE_CREATE, &file));
+    return append_line(file, buffer_bytes(&line));
 }
 
 static uint64_t time_ms(struct bytes text)

@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 enum { HEADER_SIZE = 8, SLOTS = 1 << 20 };
 
@@ -41,9 +42,8 @@ static int64_t read_start_s(struct env_file *file)
 
 static enum err write_and_flush(struct env_file *file, uint64_t offset, struct bytes content)
 {
-    enum err err = env_file_write(file, offset, &content, 1);
-
-    return err == ERR_OK ? env_file_sync(file) : err;
+    TRY(env_file_write(file, offset, &content, 1));
+    return env_file_sync(file);
 }
 
 static void warn(enum err err)

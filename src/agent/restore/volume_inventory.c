@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 #define TRASH "/apis/reckon.dev/v1/trashedvolumes"
@@ -203,10 +204,9 @@ enum err volume_inventory_start(struct volume_inventory *inventory)
     enum err err = env_timer_create(inventory->env, on_timer_expired, inventory, &inventory->timer);
 
     buffer_init(&inventory->text, TEXT_MAX);
-    if (err == ERR_OK) {
-        env_timer_start(inventory->timer, ROUND_MS, ROUND_MS);
-    }
-    return err;
+    TRY(err);
+    env_timer_start(inventory->timer, ROUND_MS, ROUND_MS);
+    return ERR_OK;
 }
 
 void volume_inventory_deinit(struct volume_inventory *inventory)

@@ -8,6 +8,7 @@
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 
 #define ABI_PATH "/etc/apparmor.d/abi/3.0"
 #define PROFILES_PATH "kernel/security/apparmor/profiles" /* Below /sys. */
@@ -49,7 +50,8 @@ static enum err read_sys(
     enum err err = folder_path(path, error, "%s/%s", apparmor->sys, name);
 
     buffer_init(out, FILE_MAX);
-    return err == ERR_OK ? folder_read(path, out, error) : err;
+    TRY(err);
+    return folder_read(path, out, error);
 }
 
 bool apparmor_is_enabled(const struct apparmor *apparmor)
@@ -78,13 +80,11 @@ static bool find_parser(const struct apparmor *apparmor, char out_path[FOLDER_PA
 static enum err find_loaded(const struct apparmor *apparmor, const char *name, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer profiles = {0};
-    enum err err = read_sys(apparmor, PROFILES_PATH, &profiles, error);
-    struct bytes rest = buffer_bytes(&profiles);
+    struct bytes rest;
     struct bytes line;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_sys(apparmor, PROFILES_PATH, &profiles, error));
+    rest = buffer_bytes(&profiles);
     while (text_next(&rest, '\n', &line)) {
         const uint8_t *end = line.size == 0 ? NULL : memrchr(line.base, ' ', line.size);
 
@@ -143,7 +143,6 @@ enum err apparmor_choose(const struct apparmor *apparmor, const struct runtime_s
     char parser[FOLDER_PATH_MAX];
     const char *profile = NULL;
     bool is_enabled = apparmor_is_enabled(apparmor);
-    enum err err = ERR_OK;
 
     if (!is_enabled && (security->apparmor == RUNTIME_APPARMOR_DEFAULT ||
                            security->apparmor == RUNTIME_APPARMOR_LOCALHOST)) {
@@ -152,15 +151,13 @@ enum err apparmor_choose(const struct apparmor *apparmor, const struct runtime_s
     }
     if (security->apparmor == RUNTIME_APPARMOR_LOCALHOST) {
         profile = security->apparmor_profile;
-        err = find_loaded(apparmor, profile, error);
+        TRY(find_loaded(apparmor, profile, error));
     } else if (!security->is_privileged && (security->apparmor == RUNTIME_APPARMOR_DEFAULT ||
                                                (security->apparmor == RUNTIME_APPARMOR_UNSET &&
                                                    is_enabled && find_parser(apparmor, parser)))) {
         profile = APPARMOR_DEFAULT_PROFILE;
-        err = ensure_default(apparmor, error);
+        TRY(ensure_default(apparmor, error));
     }
-    if (err == ERR_OK) {
-        *out_profile = profile;
-    }
-    return err;
+    *out_profile = profile;
+    return ERR_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 /* -- Spec files -------------------------------------------------------------------------------- */
@@ -50,11 +51,8 @@ enum err cdi_decode(
     static const char *const named[2] = {"name"};
     const struct doc *devices;
     struct doc spec;
-    enum err err = doc_yaml_decode(text, arena, &spec, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_yaml_decode(text, arena, &spec, error));
     devices = GET_LIST(&spec, CDISpec.devices);
     if (GET_TEXT(&spec, CDISpec.cdiVersion).size == 0 || GET_TEXT(&spec, CDISpec.kind).size == 0) {
         return error_set(error, ERR_MALFORMED, "cdiVersion or kind is missing");
@@ -62,14 +60,12 @@ enum err cdi_decode(
     if (!is_list_of(devices, DOC_OBJECT, named)) {
         return error_set(error, ERR_MALFORMED, "devices is not a list of objects with a name");
     }
-    err = check_edits(GET(&spec, CDISpec.containerEdits), error);
-    for (uint32_t i = 0; i < tree_count(devices) && err == ERR_OK; i++) {
-        err = check_edits(GET(&devices->elements[i], CDIDevice.containerEdits), error);
+    TRY(check_edits(GET(&spec, CDISpec.containerEdits), error));
+    for (uint32_t i = 0; i < tree_count(devices); i++) {
+        TRY(check_edits(GET(&devices->elements[i], CDIDevice.containerEdits), error));
     }
-    if (err == ERR_OK) {
-        *out_spec = spec;
-    }
-    return err;
+    *out_spec = spec;
+    return ERR_OK;
 }
 
 const struct doc *cdi_find(const struct doc *spec, struct bytes name)
@@ -209,7 +205,6 @@ static enum err apply_one(
     const struct doc *nodes = GET_LIST(edits, CDIEdits.deviceNodes);
     const struct doc *mounts = GET_LIST(edits, CDIEdits.mounts);
     const struct doc *hooks = GET_LIST(edits, CDIEdits.hooks);
-    enum err err = ERR_OK;
 
     for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++) {
         if (tree_count(tree_at(edits, unsupported[i])) > 0) {
@@ -225,10 +220,10 @@ static enum err apply_one(
     FOR_EACH (mount, mounts) {
         add_mount(tree, config, mount);
     }
-    for (uint32_t i = 0; i < tree_count(hooks) && err == ERR_OK; i++) {
-        err = add_hook(tree, config, &hooks->elements[i], error);
+    for (uint32_t i = 0; i < tree_count(hooks); i++) {
+        TRY(add_hook(tree, config, &hooks->elements[i], error));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err cdi_apply(
@@ -245,5 +240,6 @@ enum err cdi_apply(
             tree_fill(&tree, config, "annotations", annotations);
         }
     }
-    return err != ERR_OK ? err : tree.err;
+    TRY(err);
+    return tree.err;
 }

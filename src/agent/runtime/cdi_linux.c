@@ -11,6 +11,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/text_match.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { NODES_MAX = 4096, PERMISSION_BITS = 0777 };
@@ -74,11 +75,10 @@ static enum err complete_node(struct tree *tree, struct doc *node, bool is_cdi, 
     struct doc found = doc_object();
     char path[FOLDER_PATH_MAX];
     struct stat status;
-    enum err err = folder_path(path, error, "%.*s", TEXT_OF(host));
 
-    if (err != ERR_OK ||
-        (HAS(node, CDIDeviceNode.type) && GET_INT(node, CDIDeviceNode.major) != 0)) {
-        return err;
+    TRY(folder_path(path, error, "%.*s", TEXT_OF(host)));
+    if (HAS(node, CDIDeviceNode.type) && GET_INT(node, CDIDeviceNode.major) != 0) {
+        return ERR_OK;
     }
     if (stat(path, &status) != 0) {
         return folder_fail(error, "find the device", path);
@@ -148,16 +148,15 @@ static enum err complete_nodes(
         if (i == NODES_MAX) {
             return error_set(error, ERR_TOO_MANY, "more than %d device nodes", NODES_MAX);
         }
-        if (err == ERR_OK && !is_cdi && stat(path, &status) == 0 && S_ISDIR(status.st_mode)) {
+        TRY(err);
+        if (!is_cdi && stat(path, &status) == 0 && S_ISDIR(status.st_mode)) {
             err = folder_list(
                 path, add_entry, &(struct expansion){tree, node, path, &pending}, error);
-        } else if (err == ERR_OK) {
+        } else {
             err = complete_node(tree, &node, is_cdi, error);
             tree_append(tree, nodes, node);
         }
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(err);
     }
     return ERR_OK;
 }
@@ -167,17 +166,13 @@ static enum err create_sources(const struct doc *mounts, struct error *error)
 {
     FOR_EACH (mount, mounts) {
         char path[FOLDER_PATH_MAX];
-        enum err err =
-            folder_path(path, error, "%.*s", TEXT_OF(GET_TEXT(mount, CDIMount.hostPath)));
 
-        if (err == ERR_OK && path[0] == '/' && !folder_has(path)) {
-            err = folder_make(path, error);
-            if (err == ERR_OK && chmod(path, 0755) != 0) {
-                err = folder_fail(error, "chmod", path);
+        TRY(folder_path(path, error, "%.*s", TEXT_OF(GET_TEXT(mount, CDIMount.hostPath))));
+        if (path[0] == '/' && !folder_has(path)) {
+            TRY(folder_make(path, error));
+            if (chmod(path, 0755) != 0) {
+                TRY(folder_fail(error, "chmod", path));
             }
-        }
-        if (err != ERR_OK) {
-            return err;
         }
     }
     return ERR_OK;
@@ -203,7 +198,6 @@ static enum err add_edits(
 static enum err add_device(struct resolver *resolver, struct bytes name, struct error *error)
 {
     struct spec_file *found = resolver->files;
-    enum err err = ERR_OK;
 
     while (found != NULL && cdi_find(&found->spec, name) == NULL) {
         found = found->next;
@@ -220,12 +214,10 @@ static enum err add_device(struct resolver *resolver, struct bytes name, struct 
     }
     if (!found->is_used) {
         found->is_used = true;
-        err = add_edits(resolver, GET(&found->spec, CDISpec.containerEdits), true, error);
+        TRY(add_edits(resolver, GET(&found->spec, CDISpec.containerEdits), true, error));
     }
-    return err == ERR_OK
-               ? add_edits(resolver, GET(cdi_find(&found->spec, name), CDIDevice.containerEdits),
-                     true, error)
-               : err;
+    return add_edits(
+        resolver, GET(cdi_find(&found->spec, name), CDIDevice.containerEdits), true, error);
 }
 
 enum err cdi_linux_resolve(struct bytes text, const char *const *directories, struct arena *arena,
@@ -246,11 +238,9 @@ enum err cdi_linux_resolve(struct bytes text, const char *const *directories, st
     if (names.count > 0) {
         read_files(&resolver, directories);
     }
-    for (uint32_t i = 0; i < names.count && err == ERR_OK; i++) {
-        err = add_device(&resolver, doc_bytes(&names.elements[i]), error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(err);
+    for (uint32_t i = 0; i < names.count; i++) {
+        TRY(add_device(&resolver, doc_bytes(&names.elements[i]), error));
     }
     if (resolver.tree.err != ERR_OK) {
         return error_set(error, resolver.tree.err, "devices: %s", err_text(resolver.tree.err));

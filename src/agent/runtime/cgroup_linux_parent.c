@@ -2,6 +2,8 @@
 /* Limits on all pods together. */
 #include "agent/runtime/cgroup_linux_impl.h"
 
+#include "base/try.h"
+
 #define MEMORY_UNLIMITED (INT64_C(1) << 62)
 #define PIDS_UNLIMITED (1 << 22) /* The kernel's PID_MAX_LIMIT. */
 
@@ -28,17 +30,18 @@ enum err cgroup_limit_all_pods(
     uint64_t used, processes;
 
     cgroup_measure(cgroup, path, &used, &processes);
-    if (err == ERR_OK && memory > 0 && used >= (uint64_t)memory) {
+    TRY(err);
+    if (memory > 0 && used >= (uint64_t)memory) {
         return error_set(error, ERR_BUSY, "pods use more memory than the reservation leaves them");
     }
-    for (size_t i = 0; i < sizeof limits / sizeof limits[0] && err == ERR_OK; i++) {
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         uint64_t before = cgroup_read(cgroup, limits[i].controller, path, limits[i].file);
         bool is_outdated = is_default && before > 0 && before < (uint64_t)limits[i].unlimited;
 
         if (limits[i].value > 0 || is_outdated) {
-            err = cgroup_write(cgroup, limits[i].controller, path, limits[i].file,
-                limits[i].value > 0 ? limits[i].value : limits[i].unlimited, error);
+            TRY(cgroup_write(cgroup, limits[i].controller, path, limits[i].file,
+                limits[i].value > 0 ? limits[i].value : limits[i].unlimited, error));
         }
     }
-    return err;
+    return ERR_OK;
 }

@@ -6,6 +6,7 @@
 #include "agent/runtime/cgroup_linux_impl.h"
 
 #include "agent/images/folder_linux.h"
+#include "base/try.h"
 
 static const char *quota_file(const struct cgroup *cgroup)
 {
@@ -38,21 +39,14 @@ static enum err set_memory(
     static const char *const swap = "memory.memsw.limit_in_bytes";
     bool has_swap = is_container && !cgroup_is_v2(cgroup) && cgroup_has_swap_limit(cgroup);
     bool is_growing = is_raised(limit, cgroup_read(cgroup, "memory", path, memory_file(cgroup)));
-    enum err err = ERR_OK;
 
     if (limit == 0) {
         return ERR_OK;
     }
     if (has_swap && is_growing) {
-        err = cgroup_write(cgroup, "memory", path, swap, limit, error);
+        TRY(cgroup_write(cgroup, "memory", path, swap, limit, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = cgroup_write(cgroup, "memory", path, memory_file(cgroup), limit, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cgroup_write(cgroup, "memory", path, memory_file(cgroup), limit, error));
     return has_swap && !is_growing ? cgroup_write(cgroup, "memory", path, swap, limit, error)
                                    : ERR_OK;
 }
@@ -81,15 +75,8 @@ static enum err check_usage(struct cgroup *cgroup, const char *path,
 static enum err set_limits(struct cgroup *cgroup, const char *path,
     const struct runtime_limits *limits, struct error *error)
 {
-    enum err err = set_memory(cgroup, path, limits->memory_max, limits->id[0] != '\0', error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = set_quota(cgroup, path, limits->cpu_quota_us, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(set_memory(cgroup, path, limits->memory_max, limits->id[0] != '\0', error));
+    TRY(set_quota(cgroup, path, limits->cpu_quota_us, error));
     return limits->cpu_shares > 0 ? cgroup_set_shares(cgroup, path, limits->cpu_shares, error)
                                   : ERR_OK;
 }
@@ -97,16 +84,13 @@ static enum err set_limits(struct cgroup *cgroup, const char *path,
 static enum err grow_pod(struct cgroup *cgroup, const char *path,
     const struct runtime_limits *limits, struct error *error)
 {
-    enum err err = ERR_OK;
-
     if (is_raised(limits->cpu_quota_us, cgroup_read(cgroup, "cpu", path, quota_file(cgroup)))) {
-        err = set_quota(cgroup, path, limits->cpu_quota_us, error);
+        TRY(set_quota(cgroup, path, limits->cpu_quota_us, error));
     }
-    if (err == ERR_OK &&
-        is_raised(limits->memory_max, cgroup_read(cgroup, "memory", path, memory_file(cgroup)))) {
-        err = set_memory(cgroup, path, limits->memory_max, false, error);
+    if (is_raised(limits->memory_max, cgroup_read(cgroup, "memory", path, memory_file(cgroup)))) {
+        TRY(set_memory(cgroup, path, limits->memory_max, false, error));
     }
-    return err;
+    return ERR_OK;
 }
 
 struct clamp {
@@ -135,16 +119,10 @@ static enum err finish_pod(struct cgroup *cgroup, const char *path,
 {
     struct clamp clamp = {cgroup, path, limits->cpu_quota_us};
     char directory[FOLDER_PATH_MAX];
-    enum err err = folder_path(directory, error, "%s%s", cgroup_mount(cgroup, "cpu"), path);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_path(directory, error, "%s%s", cgroup_mount(cgroup, "cpu"), path));
     if (!cgroup_is_v2(cgroup) && limits->cpu_quota_us > 0) {
-        err = folder_list(directory, clamp_quota, &clamp, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(folder_list(directory, clamp_quota, &clamp, error));
     }
     return set_limits(cgroup, path, limits, error);
 }
@@ -153,26 +131,19 @@ enum err cgroup_resize(
     struct cgroup *cgroup, const struct runtime_resize *resize, struct error *error)
 {
     char pod[CGROUP_PATH_MAX], path[CGROUP_PATH_MAX];
-    enum err err;
 
     cgroup_path(cgroup, resize->pod_uid, NULL, pod);
-    err = grow_pod(cgroup, pod, &resize->pod, error);
-    for (size_t i = 0; i < resize->containers_count && err == ERR_OK; i++) {
+    TRY(grow_pod(cgroup, pod, &resize->pod, error));
+    for (size_t i = 0; i < resize->containers_count; i++) {
         cgroup_path(cgroup, resize->pod_uid, resize->containers[i].id, path);
-        err = check_usage(cgroup, path, &resize->containers[i], error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(check_usage(cgroup, path, &resize->containers[i], error));
     }
     if (!resize->only_grows) {
-        err = check_usage(cgroup, pod, &resize->pod, error);
+        TRY(check_usage(cgroup, pod, &resize->pod, error));
     }
-    for (size_t i = 0; i < resize->containers_count && err == ERR_OK; i++) {
+    for (size_t i = 0; i < resize->containers_count; i++) {
         cgroup_path(cgroup, resize->pod_uid, resize->containers[i].id, path);
-        err = set_limits(cgroup, path, &resize->containers[i], error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(set_limits(cgroup, path, &resize->containers[i], error));
     }
     return !resize->only_grows ? finish_pod(cgroup, pod, &resize->pod, error) : ERR_OK;
 }

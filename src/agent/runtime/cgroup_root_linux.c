@@ -11,6 +11,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum {
     TEXT_MAX = 1 << 20,
@@ -31,7 +32,8 @@ static enum err read_file(
     enum err err = folder_path(path, error, "%s/%s", root, name);
 
     buffer_init(out, TEXT_MAX);
-    return err == ERR_OK ? folder_read(path, out, error) : err;
+    TRY(err);
+    return folder_read(path, out, error);
 }
 
 static bool has_word(struct bytes text, struct bytes wanted)
@@ -53,9 +55,9 @@ enum err cgroup_root_check(const char *root, const char *controllers, struct err
     AUTO(buffer_deinit) struct buffer available = {0};
     struct bytes rest = bytes_of_string(controllers);
     struct bytes word;
-    enum err err = read_file(root, "cgroup.controllers", &available, error);
 
-    while (err == ERR_OK && text_next(&rest, ' ', &word)) {
+    TRY(read_file(root, "cgroup.controllers", &available, error));
+    while (text_next(&rest, ' ', &word)) {
         struct bytes name = bytes_of(word.base + 1, word.size - 1);
 
         if (!has_word(buffer_bytes(&available), name)) {
@@ -65,7 +67,7 @@ enum err cgroup_root_check(const char *root, const char *controllers, struct err
                 TEXT_OF(name), root, TEXT_OF(name));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Returns 0 or the errno. */
@@ -82,47 +84,40 @@ static enum err move_processes(const char *root, struct error *error)
     char path[FOLDER_PATH_MAX];
     struct bytes rest;
     struct bytes pid;
-    enum err err = folder_path(path, error, "%s/init", root);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_path(path, error, "%s/init", root));
     if (mkdir(path, 0755) != 0 && errno != EEXIST) {
         return folder_fail(error, "mkdir", path);
     }
-    err = folder_path(path, error, "%s/init/cgroup.procs", root);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_file(root, "cgroup.procs", &pids, error);
+    TRY(folder_path(path, error, "%s/init/cgroup.procs", root));
+    TRY(read_file(root, "cgroup.procs", &pids, error));
     rest = buffer_bytes(&pids);
-    while (err == ERR_OK && text_next(&rest, '\n', &pid)) {
+    while (text_next(&rest, '\n', &pid)) {
         /* Skip processes of other PID namespaces. They are listed as 0, and writing 0 would move
          * the calling process. */
         if (pid.size > 0 && !text_is(pid, "0")) {
             (void)write_file(path, pid); /* It may have exited. */
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err cgroup_root_enable(const char *root, const char *controllers, struct error *error)
 {
     char path[FOLDER_PATH_MAX];
-    enum err err = folder_path(path, error, "%s/cgroup.subtree_control", root);
 
-    for (int round = 0; err == ERR_OK && round < MOVE_ROUNDS_MAX; round++) {
+    TRY(folder_path(path, error, "%s/cgroup.subtree_control", root));
+    for (int round = 0; round < MOVE_ROUNDS_MAX; round++) {
         int code = write_file(path, bytes_of_string(controllers));
 
         if (code != EBUSY) {
             errno = code;
             return code == 0 ? ERR_OK : folder_fail(error, "write", path);
         }
-        err = move_processes(root, error);
+        TRY(move_processes(root, error));
     }
-    return err != ERR_OK ? err
-                         : error_set(error, ERR_BUSY,
-                               "cgroups: cannot enable controllers in %s: it has processes that "
-                               "cannot be moved",
-                               root);
+    return error_set(error, ERR_BUSY,
+        "cgroups: cannot enable controllers in %s: it has processes that "
+        "cannot be moved",
+        root);
 }

@@ -7,6 +7,7 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/text.h"
+#include "base/try.h"
 
 struct finder {
     const char *dir;
@@ -69,7 +70,6 @@ enum err devices_linux_list(const char *dir, struct arena *arena,
 {
     struct finder finder = {.dir = dir, .arena = arena};
     struct error ignored;
-    enum err err;
 
     finder.list = arena_alloc_array(arena, DEVICES_LINUX_MAX, sizeof *finder.list);
     finder.directories =
@@ -78,8 +78,8 @@ enum err devices_linux_list(const char *dir, struct arena *arena,
         return error_set(error, ERR_NO_MEMORY, "devices: out of memory");
     }
     finder.directories[finder.directories_count++] = "";
-    err = folder_list(dir, add, &finder, error);
-    while (err == ERR_OK && ++finder.current < finder.directories_count) {
+    TRY(folder_list(dir, add, &finder, error));
+    while (++finder.current < finder.directories_count) {
         const char *whole = join(arena, dir, finder.directories[finder.current], "");
 
         /* Ignore errors, because a directory can vanish when its device is unplugged. */
@@ -87,16 +87,14 @@ enum err devices_linux_list(const char *dir, struct arena *arena,
             (void)!folder_list(whole, add, &finder, &ignored);
         }
     }
-    for (size_t i = 0; i < finder.count && err == ERR_OK; i++) {
+    for (size_t i = 0; i < finder.count; i++) {
         if (finder.list[i].path == NULL) {
-            err = error_set(error, ERR_NO_MEMORY, "devices: out of memory");
+            return error_set(error, ERR_NO_MEMORY, "devices: out of memory");
         }
     }
-    if (err == ERR_OK) {
-        *out_devices = finder.list;
-        *out_count = finder.count;
-    }
-    return err;
+    *out_devices = finder.list;
+    *out_count = finder.count;
+    return ERR_OK;
 }
 
 enum err devices_linux_add(const struct runtime_container *container, struct arena *arena,

@@ -16,6 +16,7 @@
 #include "agent/runtime/user_namespace_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 
 enum {
     MOUNT_OPTIONS_MAX = 4000, /* The kernel's limit is one page. */
@@ -58,27 +59,18 @@ static enum err write_layers(struct engine *engine, const char *id,
     struct error *error)
 {
     char path[FOLDER_PATH_MAX];
-    enum err err = buffer_append(out, "lowerdir=", 9);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out, "lowerdir=", 9));
     if (image->layers_count == 0) {
-        err = folder_path(path, error, "%s/none", engine->dir);
-        return err == ERR_OK ? buffer_append(out, path, strlen(path)) : err;
+        TRY(folder_path(path, error, "%s/none", engine->dir));
+        return buffer_append(out, path, strlen(path));
     }
     for (size_t i = image->layers_count; i > 0; i--) {
         if (is_hidden(image, i - 1)) {
             continue;
         }
-        err = image_store_layer_path(engine->store, image->diff_ids, i - 1, path, error);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = map_layer(id, path, error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(image_store_layer_path(engine->store, image->diff_ids, i - 1, path, error));
+        TRY(map_layer(id, path, error));
         if (by_fd) {
             out_fds[i - 1] = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
             if (out_fds[i - 1] < 0) {
@@ -86,14 +78,10 @@ static enum err write_layers(struct engine *engine, const char *id,
             }
             (void)snprintf(path, sizeof path, "%d", out_fds[i - 1]);
         }
-        err = i < image->layers_count ? buffer_append(out, ":", 1) : ERR_OK;
-        if (err != ERR_OK) {
-            return err;
+        if (i < image->layers_count) {
+            TRY(buffer_append(out, ":", 1));
         }
-        err = buffer_append(out, path, strlen(path));
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(buffer_append(out, path, strlen(path)));
     }
     return ERR_OK;
 }
@@ -131,24 +119,14 @@ static enum err mount_overlay(struct engine *engine, const char *id, const char 
     AUTO(close_layers) int fds[MANIFEST_LAYERS_MAX];
     char rootfs[FOLDER_PATH_MAX];
     char own[2 * FOLDER_PATH_MAX + 32];
-    enum err err;
 
     for (size_t i = 0; i < MANIFEST_LAYERS_MAX; i++) {
         fds[i] = -1;
     }
-    err = folder_path(rootfs, error, "%s/rootfs", dir);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = write_layers(engine, id, image, by_fd, fds, &options, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_path(rootfs, error, "%s/rootfs", dir));
+    TRY(write_layers(engine, id, image, by_fd, fds, &options, error));
     (void)snprintf(own, sizeof own, ",upperdir=%s/upper,workdir=%s/work", dir, dir);
-    err = buffer_append(&options, own, strlen(own) + 1);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(&options, own, strlen(own) + 1));
     if (options.size > MOUNT_OPTIONS_MAX && !by_fd) {
         return mount_overlay(engine, id, dir, image, flags, true, error);
     }
@@ -186,14 +164,11 @@ static enum err create_directory(
     const char *id, const char *dir, const char *name, struct error *error)
 {
     char path[FOLDER_PATH_MAX];
-    enum err err = folder_path(path, error, "%s/%s", dir, name);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_make(path, error);
-    if (err != ERR_OK || strcmp(name, "upper") != 0) {
-        return err;
+    TRY(folder_path(path, error, "%s/%s", dir, name));
+    TRY(folder_make(path, error));
+    if (strcmp(name, "upper") != 0) {
+        return ERR_OK;
     }
     if (chmod(path, UPPER_MODE) != 0) {
         return folder_fail(error, "set the mode of", path);
@@ -208,17 +183,14 @@ enum err engine_mount_image(struct engine *engine, const char *id, const char *i
     unsigned long flags = image_id == NULL ? 0 : MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOATIME;
     char path[FOLDER_PATH_MAX];
     char dir[FOLDER_PATH_MAX];
-    enum err err = find_directory(engine, id, image_id, dir, error);
 
-    for (size_t i = 0; i < sizeof names / sizeof *names && err == ERR_OK; i++) {
-        err = create_directory(id, dir, names[i], error);
+    TRY(find_directory(engine, id, image_id, dir, error));
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        TRY(create_directory(id, dir, names[i], error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_path(path, error, "%s/rootfs", dir);
-    if (err != ERR_OK || is_overlay_mounted(path, dir)) {
-        return err;
+    TRY(folder_path(path, error, "%s/rootfs", dir));
+    if (is_overlay_mounted(path, dir)) {
+        return ERR_OK;
     }
     return mount_overlay(engine, id, dir, image, flags, false, error);
 }
@@ -229,22 +201,20 @@ static enum err mount_by_id(struct engine *engine, const struct runtime_record *
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ENGINE_ARENA_MAX};
     struct image_config image;
-    enum err err = image_store_config(engine->store,
-        image_id != NULL ? image_id : record->status.image_id, &arena, &image, error);
 
-    return err == ERR_OK ? engine_mount_image(engine, record->status.id, image_id, &image, error)
-                         : err;
+    TRY(image_store_config(engine->store, image_id != NULL ? image_id : record->status.image_id,
+        &arena, &image, error));
+    return engine_mount_image(engine, record->status.id, image_id, &image, error);
 }
 
 enum err engine_mount_again(
     struct engine *engine, const struct runtime_record *record, struct error *error)
 {
-    enum err err = mount_by_id(engine, record, NULL, error);
-
-    for (size_t i = 0; record->images != NULL && record->images[i] != NULL && err == ERR_OK; i++) {
-        err = mount_by_id(engine, record, record->images[i], error);
+    TRY(mount_by_id(engine, record, NULL, error));
+    for (size_t i = 0; record->images != NULL && record->images[i] != NULL; i++) {
+        TRY(mount_by_id(engine, record, record->images[i], error));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Image volumes ----------------------------------------------------------------------------- */
@@ -284,27 +254,12 @@ static enum err mount_image_volume(struct engine *engine, const char *id, struct
     struct image_config image;
     char dir[FOLDER_PATH_MAX];
     char path[FOLDER_PATH_MAX];
-    enum err err = image_store_config(engine->store, mount->image_id, arena, &image, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = engine_mount_image(engine, id, mount->image_id, &image, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = find_directory(engine, id, mount->image_id, dir, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_path(path, error, "%s/rootfs", dir);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = find_inside(path, mount->source, dir, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(image_store_config(engine->store, mount->image_id, arena, &image, error));
+    TRY(engine_mount_image(engine, id, mount->image_id, &image, error));
+    TRY(find_directory(engine, id, mount->image_id, dir, error));
+    TRY(folder_path(path, error, "%s/rootfs", dir));
+    TRY(find_inside(path, mount->source, dir, error));
     mount->source = (const char *)arena_copy(arena, bytes_of(dir, strlen(dir) + 1));
     return mount->source == NULL ? error_set(error, ERR_NO_MEMORY, "out of memory") : ERR_OK;
 }
@@ -354,28 +309,13 @@ enum err engine_unmount_images(struct engine *engine, const char *id, struct err
 {
     char path[FOLDER_PATH_MAX];
     struct removal removal = {.dir = path, .error = error};
-    enum err err = engine_container_path(engine, id, "rootfs", path, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = user_namespace_remove_container(id, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = namespaces_unmount(path, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = engine_container_path(engine, id, "images", path, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(engine_container_path(engine, id, "rootfs", path, error));
+    TRY(user_namespace_remove_container(id, error));
+    TRY(namespaces_unmount(path, error));
+    TRY(engine_container_path(engine, id, "images", path, error));
     if (folder_has(path)) {
-        err = folder_list(path, unmount_in, &removal, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(folder_list(path, unmount_in, &removal, error));
     }
     return removal.err;
 }

@@ -8,6 +8,7 @@
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 static const char CURRENT[] = "container.json";
 static const char STARTED[] = "started.json";
@@ -17,13 +18,10 @@ static enum err read_record(struct engine *engine, const char *id, const char *n
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = RUNTIME_RECORD_SIZE_MAX};
     char path[FOLDER_PATH_MAX];
-    enum err err = engine_container_path(engine, id, name, path, error);
 
-    if (err == ERR_OK) {
-        err = folder_read(path, &text, error);
-    }
-    return err == ERR_OK ? runtime_record_decode(buffer_bytes(&text), arena, out_record, error)
-                         : err;
+    TRY(engine_container_path(engine, id, name, path, error));
+    TRY(folder_read(path, &text, error));
+    return runtime_record_decode(buffer_bytes(&text), arena, out_record, error);
 }
 
 enum err engine_read_container(struct engine *engine, const char *id, struct arena *arena,
@@ -46,11 +44,8 @@ enum err engine_read_running(struct engine *engine, const char *id, struct arena
     struct runtime_record *out_record, struct error *error)
 {
     struct runtime_record record;
-    enum err err = engine_read_container(engine, id, arena, &record, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(engine_read_container(engine, id, arena, &record, error));
     if (record.status.phase != RUNTIME_RUNNING || record.start_ticks == 0 ||
         conmon_start_ticks(record.status.pid) != record.start_ticks) {
         return error_set(error, ERR_NOT_FOUND, "container %s is not running", id);
@@ -69,8 +64,8 @@ static enum err write_record(struct engine *engine, const struct runtime_record 
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", name, err_text(err));
     }
-    err = engine_container_path(engine, record->status.id, name, path, error);
-    return err == ERR_OK ? folder_write(path, buffer_bytes(&text), 0600, is_durable, error) : err;
+    TRY(engine_container_path(engine, record->status.id, name, path, error));
+    return folder_write(path, buffer_bytes(&text), 0600, is_durable, error);
 }
 
 enum err engine_write_container(
@@ -93,10 +88,11 @@ enum err engine_write_start(
     struct engine *engine, const struct runtime_record *record, struct error *error)
 {
     char path[FOLDER_PATH_MAX];
-    enum err err = write_record(engine, record, STARTED, record->runs_once, error);
+    enum err err;
 
-    if (err != ERR_OK || !record->runs_once) {
-        return err;
+    TRY(write_record(engine, record, STARTED, record->runs_once, error));
+    if (!record->runs_once) {
+        return ERR_OK;
     }
     err = folder_path(path, error, "%s/containers", engine->dir);
     if (err == ERR_OK) {

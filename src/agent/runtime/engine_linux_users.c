@@ -8,6 +8,7 @@
 
 #include "agent/c_string.h"
 #include "agent/runtime/user_namespace_linux.h"
+#include "base/try.h"
 
 static enum err ranges_path(
     const struct engine *engine, char out_path[FOLDER_PATH_MAX], struct error *error)
@@ -22,15 +23,14 @@ static enum err give_files(
 {
     static const char *const names[] = {"hosts", "resolv.conf", "hostname", "shm"};
     char path[FOLDER_PATH_MAX];
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; i < sizeof names / sizeof *names && err == ERR_OK; i++) {
-        err = engine_sandbox_path(engine, pod_uid, names[i], path, error);
-        if (err == ERR_OK && folder_has(path) && chown(path, owner, owner) != 0) {
-            err = folder_fail(error, "change the owner of", path);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        TRY(engine_sandbox_path(engine, pod_uid, names[i], path, error));
+        if (folder_has(path) && chown(path, owner, owner) != 0) {
+            TRY(folder_fail(error, "change the owner of", path));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err engine_have_user_namespace(
@@ -51,16 +51,11 @@ enum err engine_have_user_namespace(
         return error_set(error, ERR_UNSUPPORTED,
             "hostUsers: false cannot be combined with hostNetwork, hostIPC or hostPID");
     }
-    for (size_t i = 0; i < sizeof names / sizeof *names && err == ERR_OK; i++) {
-        err = engine_sandbox_path(engine, sandbox->pod_uid, names[i], paths[i], error);
+    TRY(err);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        TRY(engine_sandbox_path(engine, sandbox->pod_uid, names[i], paths[i], error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = user_namespace_set_up(&pod, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(user_namespace_set_up(&pod, error));
     return give_files(
         engine, sandbox->pod_uid, user_namespace_first_id(ranges, sandbox->pod_uid), error);
 }
@@ -68,9 +63,9 @@ enum err engine_have_user_namespace(
 enum err engine_release_user_ids(struct engine *engine, const char *pod_uid, struct error *error)
 {
     char ranges[FOLDER_PATH_MAX];
-    enum err err = ranges_path(engine, ranges, error);
 
-    return err == ERR_OK ? user_namespace_release(ranges, pod_uid, error) : err;
+    TRY(ranges_path(engine, ranges, error));
+    return user_namespace_release(ranges, pod_uid, error);
 }
 
 static enum err map_volumes(
@@ -85,17 +80,13 @@ static enum err map_volumes(
     }
     for (size_t i = 0; i < container->mounts_count; i++) {
         struct statvfs status;
-        enum err err;
 
         mounts[i] = container->mounts[i];
         if (mounts[i].image_id != NULL || mounts[i].is_device) {
             continue; /* Image layers are already ID-mapped. */
         }
         (void)snprintf(name, sizeof name, "volume-%zu", i);
-        err = user_namespace_mount(id, mounts[i].source, name, USER_NAMESPACE_MAPPED, path, error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(user_namespace_mount(id, mounts[i].source, name, USER_NAMESPACE_MAPPED, path, error));
         if (statvfs(path, &status) != 0) {
             return folder_fail(error, "read the mount options of", path);
         }
@@ -121,14 +112,8 @@ enum err engine_map_container(struct engine *engine, const char *id, struct aren
     if (first_id == 0) {
         return error_set(error, ERR_NOT_FOUND, "the pod has no range of user IDs");
     }
-    err = engine_sandbox_path(engine, container->pod_uid, "user", path, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = user_namespace_add_container(id, path, first_id, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(engine_sandbox_path(engine, container->pod_uid, "user", path, error));
+    TRY(user_namespace_add_container(id, path, first_id, error));
     return map_volumes(id, arena, container, error);
 }
 

@@ -15,6 +15,7 @@
 #include "agent/runtime/oci_config.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum { COPY_TIMEOUT_MS = 600000, DIRECTORY_MODE = 0755 };
 
@@ -60,13 +61,13 @@ static enum err fill(const char *path, int inside, struct error *error)
 {
     char from[64];
     const char *const args[] = {"cp", "--archive", "--reflink=auto", from, path, NULL};
-    enum err err = folder_make(path, error);
 
-    if (err == ERR_OK && chmod(path, DIRECTORY_MODE) != 0) {
+    TRY(folder_make(path, error));
+    if (chmod(path, DIRECTORY_MODE) != 0) {
         return folder_fail(error, "set the mode of", path);
     }
-    if (err != ERR_OK || inside < 0) {
-        return err;
+    if (inside < 0) {
+        return ERR_OK;
     }
     (void)snprintf(from, sizeof from, "/proc/%d/fd/%d/.", getpid(), inside);
     return command_run(args, COPY_TIMEOUT_MS, error);
@@ -80,27 +81,23 @@ static enum err make_volume(struct engine *engine, const char *id, size_t i, str
     AUTO(folder_close) int inside = -1;
     char path[FOLDER_PATH_MAX];
     char name[32];
-    enum err err = engine_container_path(engine, id, "rootfs", path, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(engine_container_path(engine, id, "rootfs", path, error));
     inside = open_inside(path, out_mount->target);
     if (inside < 0 && errno != ENOENT) {
         out_mount->target = NULL;
         return ERR_OK;
     }
     (void)snprintf(name, sizeof name, "volumes/%zu", i);
-    err = engine_container_path(engine, id, name, path, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(engine_container_path(engine, id, name, path, error));
     err = fill(path, inside, error);
     if (err == ERR_OK && inside < 0) {
         err = engine_give_to_container(id, path, error);
     }
     out_mount->source = (const char *)arena_copy(arena, bytes_of(path, strlen(path) + 1));
-    return err == ERR_OK && out_mount->source == NULL ? ERR_NO_MEMORY : err;
+    TRY(err);
+    return out_mount->source == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
 enum err engine_have_volumes(struct engine *engine, const char *id,
@@ -182,21 +179,15 @@ enum err engine_container_measure(struct engine *engine, const char *id, bool wi
     struct runtime_record record;
     char path[FOLDER_PATH_MAX];
     const char *name;
-    enum err err = engine_read_container(engine, id, &arena, &record, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(engine_read_container(engine, id, &arena, &record, error));
     *out_use = (struct runtime_use){0};
     cgroup_path(engine->cgroup, record.status.pod_uid, id, path);
     cgroup_measure(engine->cgroup, path, &out_use->memory, &out_use->processes);
     if (!with_disk) {
         return ERR_OK;
     }
-    err = engine_container_path(engine, id, "upper", path, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(engine_container_path(engine, id, "upper", path, error));
     add_disk_use(path, out_use);
     if (engine_container_path(engine, id, "volumes", path, error) == ERR_OK) {
         add_disk_use(path, out_use);

@@ -8,6 +8,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 /* The last `count` components of a path, or the whole path if it has no more. */
 static struct bytes last_parts(const char *path, unsigned count)
@@ -50,18 +51,12 @@ enum err log_link_begin(const char *dir, const char *logs, struct error *error)
 {
     char path[FOLDER_PATH_MAX];
     char target[FOLDER_PATH_MAX];
-    enum err err = folder_path(path, error, "%s/containers", dir);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_make(path, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_path(path, error, "%s/pods", dir);
-    if (err != ERR_OK || (read_link(path, target) && strcmp(target, logs) == 0)) {
-        return err;
+    TRY(folder_path(path, error, "%s/containers", dir));
+    TRY(folder_make(path, error));
+    TRY(folder_path(path, error, "%s/pods", dir));
+    if (read_link(path, target) && strcmp(target, logs) == 0) {
+        return ERR_OK;
     }
     /* Replace the link of an earlier node, or the empty directory of a kubelet. */
     if (unlink(path) != 0 && errno != ENOENT && rmdir(path) != 0) {

@@ -4,6 +4,7 @@
 #include "agent/images/folder_linux.h"
 #include "agent/runtime/runtime_record.h"
 #include "base/auto.h"
+#include "base/try.h"
 
 enum { LISTING_MAX = 16 << 20 };
 
@@ -79,16 +80,10 @@ enum err used_images_list(
     static const char *const none[] = {NULL};
     char path[FOLDER_PATH_MAX];
     struct listing listing = {.dir = path, .arena = arena};
-    enum err err = folder_path(path, error, "%s/runtime/containers", dir);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_path(path, error, "%s/runtime/containers", dir));
     if (folder_has(path)) {
-        err = folder_list(path, add_images_of, &listing, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(folder_list(path, add_images_of, &listing, error));
     }
     if (listing.error.code != ERR_OK) {
         return error_set(error, listing.error.code, "images in use: %s", listing.error.text);
@@ -103,14 +98,8 @@ enum err used_images_spare(const char *dir, struct image_store *store, uint64_t 
     AUTO(arena_deinit) struct arena arena = {.size_max = LISTING_MAX};
     AUTO(folder_close) int alone = -1;
     const char *const *used = NULL;
-    enum err err = image_store_enter_alone(store, &alone, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = used_images_list(dir, &arena, &used, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(image_store_enter_alone(store, &alone, error));
+    TRY(used_images_list(dir, &arena, &used, error));
     return image_store_prune(store, used, now_ms, bytes_free, error);
 }

@@ -19,6 +19,7 @@
 #include "agent/runtime/namespaces_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum { MAP_SIZE_MAX = 4096, TRAVERSE_ALL = 0711, TRAVERSE_GROUP = 0710 };
 
@@ -72,9 +73,9 @@ static enum err child_start(
 enum err user_namespace_pin_network(const char *path, struct error *error)
 {
     AUTO(child_deinit) struct child child = {.channel = -1};
-    enum err err = child_start(&child, -1, CLONE_NEWUSER | CLONE_NEWNET, NULL, error);
 
-    return err == ERR_OK ? namespaces_pin_of(child.pid, "net", path, error) : err;
+    TRY(child_start(&child, -1, CLONE_NEWUSER | CLONE_NEWNET, NULL, error));
+    return namespaces_pin_of(child.pid, "net", path, error);
 }
 
 /* -- Ranges ------------------------------------------------------------------------------------ */
@@ -119,10 +120,10 @@ static enum err take_range(
     const struct user_namespace_pod *pod, uint32_t number, struct error *error)
 {
     char path[FOLDER_PATH_MAX];
-    enum err err = folder_path(path, error, "%s/%u", pod->ranges, number);
 
-    if (err != ERR_OK || symlink(pod->pod_uid, path) == 0) {
-        return err;
+    TRY(folder_path(path, error, "%s/%u", pod->ranges, number));
+    if (symlink(pod->pod_uid, path) == 0) {
+        return ERR_OK;
     }
     return errno == EEXIST ? ERR_EXISTS : folder_fail(error, "create", path);
 }
@@ -149,10 +150,9 @@ enum err user_namespace_release(const char *ranges, const char *pod_uid, struct 
 {
     uint32_t first_id = user_namespace_first_id(ranges, pod_uid);
     char path[FOLDER_PATH_MAX];
-    enum err err = folder_path(path, error, "%s/%u", ranges, number_of(first_id));
 
-    return err != ERR_OK || first_id == 0 || unlink(path) == 0 ? err
-                                                               : folder_fail(error, "remove", path);
+    TRY(folder_path(path, error, "%s/%u", ranges, number_of(first_id)));
+    return first_id == 0 || unlink(path) == 0 ? ERR_OK : folder_fail(error, "remove", path);
 }
 
 /* -- The sandbox ------------------------------------------------------------------------------- */
@@ -212,8 +212,8 @@ static enum err map_ids(const struct user_namespace_pod *pod, int pid, struct er
     if (first_id == 0) {
         return error_set(error, ERR_CONFLICT, "cannot reserve the pod's range of user IDs");
     }
-    err = write_map(pid, "uid_map", first_id, error);
-    return err == ERR_OK ? write_map(pid, "gid_map", first_id, error) : err;
+    TRY(write_map(pid, "uid_map", first_id, error));
+    return write_map(pid, "gid_map", first_id, error);
 }
 
 enum err user_namespace_set_up(const struct user_namespace_pod *pod, struct error *error)
@@ -222,7 +222,6 @@ enum err user_namespace_set_up(const struct user_namespace_pod *pod, struct erro
     AUTO(child_deinit) struct child child = {.channel = -1};
     AUTO(folder_close) int network = -1;
     AUTO(folder_close) int user = -1;
-    enum err err;
 
     /* The user namespace is pinned last, so if it is pinned, setup is complete. */
     if (namespaces_is_pinned(pod->user)) {
@@ -233,14 +232,12 @@ enum err user_namespace_set_up(const struct user_namespace_pod *pod, struct erro
     if (user < 0) {
         return folder_fail(error, "find the user namespace of", pod->netns);
     }
-    err = child_start(&child, user, CLONE_NEWUTS | CLONE_NEWIPC, pod->hostname, error);
-    if (err == ERR_OK) {
-        err = map_ids(pod, child.pid, error);
+    TRY(child_start(&child, user, CLONE_NEWUTS | CLONE_NEWIPC, pod->hostname, error));
+    TRY(map_ids(pod, child.pid, error));
+    for (size_t i = 0; i < sizeof pins / sizeof pins[0]; i++) {
+        TRY(namespaces_pin_of(child.pid, pins[i][0], pins[i][1], error));
     }
-    for (size_t i = 0; i < sizeof pins / sizeof pins[0] && err == ERR_OK; i++) {
-        err = namespaces_pin_of(child.pid, pins[i][0], pins[i][1], error);
-    }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Mounts of a container --------------------------------------------------------------------- */
@@ -257,19 +254,10 @@ enum err user_namespace_add_container(
     const char *id, const char *user, uint32_t first_id, struct error *error)
 {
     char path[FOLDER_PATH_MAX];
-    enum err err = make_directory(USER_NAMESPACE_MOUNTS, TRAVERSE_ALL, 0, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_path(path, error, USER_NAMESPACE_MOUNTS "/%s", id);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = make_directory(path, TRAVERSE_GROUP, first_id, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(make_directory(USER_NAMESPACE_MOUNTS, TRAVERSE_ALL, 0, error));
+    TRY(folder_path(path, error, USER_NAMESPACE_MOUNTS "/%s", id));
+    TRY(make_directory(path, TRAVERSE_GROUP, first_id, error));
     return user_namespace_mount(id, user, "user", USER_NAMESPACE_AS_IT_IS, path, error);
 }
 
@@ -302,12 +290,9 @@ enum err user_namespace_mount(const char *id, const char *source, const char *na
     AUTO(folder_close) int user = -1;
     AUTO(folder_close)
     int tree = open_tree(AT_FDCWD, source, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_RECURSIVE);
-    enum err err = tree < 0 ? folder_fail(error, "open", source)
-                            : folder_path(out_path, error, USER_NAMESPACE_MOUNTS "/%s/user", id);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(tree < 0 ? folder_fail(error, "open", source)
+                 : folder_path(out_path, error, USER_NAMESPACE_MOUNTS "/%s/user", id));
     if (mapping == USER_NAMESPACE_MAPPED) {
         user = open(out_path, O_RDONLY | O_CLOEXEC);
         attributes.attr_set = MOUNT_ATTR_IDMAP;
@@ -319,13 +304,12 @@ enum err user_namespace_mount(const char *id, const char *source, const char *na
             "hostUsers: false needs ID-mapped mounts, which fail for %.300s: %s", source,
             strerrordesc_np(errno));
     }
-    err = folder_path(out_path, error, USER_NAMESPACE_MOUNTS "/%s/%s", id, name);
-    if (err == ERR_OK &&
-        (!make_mount_point(tree, out_path) ||
-            move_mount(tree, "", AT_FDCWD, out_path, MOVE_MOUNT_F_EMPTY_PATH) != 0)) {
+    TRY(folder_path(out_path, error, USER_NAMESPACE_MOUNTS "/%s/%s", id, name));
+    if (!make_mount_point(tree, out_path) ||
+        move_mount(tree, "", AT_FDCWD, out_path, MOVE_MOUNT_F_EMPTY_PATH) != 0) {
         return folder_fail(error, "mount", out_path);
     }
-    return err;
+    return ERR_OK;
 }
 
 struct removal {
@@ -354,12 +338,12 @@ enum err user_namespace_remove_container(const char *id, struct error *error)
 {
     char path[FOLDER_PATH_MAX];
     struct removal removal = {.directory = path, .error = error};
-    enum err err = folder_path(path, error, USER_NAMESPACE_MOUNTS "/%s", id);
 
-    if (err != ERR_OK || !folder_has(path)) {
-        return err;
+    TRY(folder_path(path, error, USER_NAMESPACE_MOUNTS "/%s", id));
+    if (!folder_has(path)) {
+        return ERR_OK;
     }
-    err = folder_list(path, remove_mount, &removal, error);
-    err = err == ERR_OK ? removal.err : err;
-    return err != ERR_OK || rmdir(path) == 0 ? err : folder_fail(error, "remove", path);
+    TRY(folder_list(path, remove_mount, &removal, error));
+    TRY(removal.err);
+    return rmdir(path) == 0 ? ERR_OK : folder_fail(error, "remove", path);
 }

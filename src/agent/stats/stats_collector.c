@@ -187,7 +187,9 @@ static struct doc measurement_of(struct tree *tree, struct bytes metrics)
     struct doc measurement = doc_object();
     struct doc status = doc_object();
 
-    tree->err = tree->err == ERR_OK ? base64_encode(metrics, &text) : tree->err;
+    if (tree->err == ERR_OK) {
+        tree->err = base64_encode(metrics, &text);
+    }
     SET_FIELD(tree, &status, MeasurementStatus.figures, tree_copy_text(tree, buffer_bytes(&text)));
     SET_FIELD(tree, &measurement, Measurement.status, status);
     return measurement;

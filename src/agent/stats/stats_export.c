@@ -9,6 +9,7 @@
 #include "base/doc_json.h"
 #include "base/metric_text.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 #include "schema/places.h"
@@ -409,7 +410,9 @@ static void add_claims(const struct stats_export_source *source, struct metric_t
         while ((worker = source->on_pod_wanted(source->data, &cursor)) != NULL) {
             walk_volumes(source, worker, add_claim, &claims);
         }
-        text->err = text->err == ERR_OK ? claims.tree.err : text->err;
+        if (text->err == ERR_OK) {
+            text->err = claims.tree.err;
+        }
     }
 }
 
@@ -671,8 +674,8 @@ static enum err write_summary(const struct stats_export_source *source, struct b
     }
     tree_set(&summary.tree, &whole, "node", node);
     tree_set(&summary.tree, &whole, "pods", pods);
-    return summary.tree.err == ERR_OK ? doc_json_encode(&whole, DOC_JSON_COMPACT, out)
-                                      : summary.tree.err;
+    TRY(summary.tree.err);
+    return doc_json_encode(&whole, DOC_JSON_COMPACT, out);
 }
 
 enum err stats_export_write(

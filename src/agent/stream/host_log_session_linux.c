@@ -129,7 +129,9 @@ static enum err send_listing(const struct session_options *options, int director
     put(&listing, "<!doctype html>\n<pre>\n");
     err = folder_list(path, add_entry, &listing, error);
     put(&listing, "</pre>\n");
-    err = err == ERR_OK ? listing.err : err;
+    if (err == ERR_OK) {
+        err = listing.err;
+    }
     if (err == ERR_OK) {
         err =
             figures_session_create(options, "text/html; charset=utf-8", &listing.text, out_session);

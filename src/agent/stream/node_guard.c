@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/list.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 #define TOKEN_REVIEWS "/apis/authentication.k8s.io/v1/tokenreviews"
@@ -121,8 +122,8 @@ static enum err send_review(struct node_plea *check, const char *target, struct 
         .data = check};
 
     tree_set(tree, &review, "spec", spec);
-    return tree->err != ERR_OK ? tree->err
-                               : api_client_ask(check->guard->client, &question, &check->request);
+    TRY(tree->err);
+    return api_client_ask(check->guard->client, &question, &check->request);
 }
 
 static void on_access_reviewed(void *data, const struct api_outcome *outcome)

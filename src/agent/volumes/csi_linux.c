@@ -15,6 +15,7 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { CALL_MS = 120000 };
@@ -49,7 +50,8 @@ static enum err make_directories(
     char gate[VOLUMES_PATH_MAX];
 
     (void)snprintf(gate, sizeof gate, "%s/%s", root, shut);
-    return err == ERR_OK && chmod(gate, 0750) != 0 ? fail(error, gate) : err;
+    TRY(err);
+    return chmod(gate, 0750) != 0 ? fail(error, gate) : ERR_OK;
 }
 
 /* Remove the directory and its parents, `levels` in all, as far as they are empty. */
@@ -145,12 +147,13 @@ static enum err find_capabilities(
     err = csi_call_send(&call, "/csi.v1.Node/NodeGetCapabilities", error);
     rest = buffer_bytes(&call.answer);
     *out_capabilities = 0;
-    while (err == ERR_OK && csi_call_next(&rest, &capability)) {
+    TRY(err);
+    while (csi_call_next(&rest, &capability)) {
         uint64_t type = csi_call_find(csi_call_find(capability.bytes, 1).bytes, 1).integer;
 
         *out_capabilities |= type < 32 ? 1u << type : 0;
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Parameters -------------------------------------------------------------------------------- */
@@ -307,13 +310,10 @@ static enum err find_params(const struct csi_volume *volume, struct arena *arena
     params->file_system = volume_text(csi, "fsType", arena);
     params->attributes = doc_lookup(csi, "volumeAttributes");
     params->is_device = mode != NULL && strcmp(mode, "Block") == 0;
-    err = csi_check(
+    TRY(csi_check(
         &(struct csi_kept){
             .driver = params->driver, .name = volume->name, .handle = params->handle},
-        error);
-    if (err != ERR_OK) {
-        return err;
-    }
+        error));
     params->socket =
         volume->way.socket != NULL
             ? volume->way.socket
@@ -384,21 +384,12 @@ enum err csi_publish(const struct csi_volume *volume, struct arena *arena,
     struct csi_record record;
     enum csi_outcome outcome;
     bool is_first;
-    enum err err = find_params(volume, arena, &params, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = make_directories(volume->way.root, "pods", params.directory, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_params(volume, arena, &params, error));
+    TRY(make_directories(volume->way.root, "pods", params.directory, error));
     is_first = csi_record_read(params.directory, &record) == ERR_NOT_FOUND;
     record = record_of(&params);
-    err = csi_record_write(params.directory, &record, &pod, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(csi_record_write(params.directory, &record, &pod, error));
     outcome = publish(volume, &params, error);
     if (outcome == CSI_OUTCOME_DONE) {
         *out_mount =
@@ -477,7 +468,6 @@ static enum err keep_staging(
 {
     const char *directory = parent_of(record->staging, arena);
     struct csi_record existing;
-    enum err err;
 
     if (directory == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
@@ -485,8 +475,8 @@ static enum err keep_staging(
     if (record->staging[0] == '\0' || csi_record_read(directory, &existing) == ERR_OK) {
         return ERR_OK;
     }
-    err = volume_disk_host_path(directory, "DirectoryOrCreate", error);
-    return err == ERR_OK ? csi_record_write(directory, record, NULL, error) : err;
+    TRY(volume_disk_host_path(directory, "DirectoryOrCreate", error));
+    return csi_record_write(directory, record, NULL, error);
 }
 
 enum err csi_unpublish(const struct csi_driver_way *way, const char *name, const char *pod_uid,

@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 #define PATH "/apis/storage.k8s.io/v1/csinodes"
@@ -316,15 +317,8 @@ void csi_node_patch_claim(void *csi_node, const struct doc *claim, const struct 
 
 static enum err start(struct csi_node *self, const struct csi_node_options *options)
 {
-    enum err err = csi_registry_create(options->folder, &self->stop, &self->registry);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_worker_create(options->env, "drivers", &self->worker);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(csi_registry_create(options->folder, &self->stop, &self->registry));
+    TRY(env_worker_create(options->env, "drivers", &self->worker));
     return env_timer_create(options->env, on_time, self, &self->timer);
 }
 

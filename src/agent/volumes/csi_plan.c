@@ -9,6 +9,7 @@
 #include "base/doc_json.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 #define POD_INFO "csi.storage.k8s.io/"
@@ -66,7 +67,6 @@ enum err csi_plan_make_inline(const struct doc *pod, const char *name, const str
     struct doc metadata = doc_object(), spec = doc_object(), source, secret;
     const struct doc *reference = GET(csi, CSIVolumeSource.nodePublishSecretRef);
     struct tree tree;
-    enum err err;
 
     if (volume == NULL) {
         return arena_refusal(arena, sizeof *volume);
@@ -86,11 +86,10 @@ enum err csi_plan_make_inline(const struct doc *pod, const char *name, const str
     *volume = doc_object();
     SET_FIELD(&tree, volume, PersistentVolume.metadata, metadata);
     SET_FIELD(&tree, volume, PersistentVolume.spec, spec);
-    err = tree.err == ERR_OK ? csi_plan_make(volume, arena, out_plan) : tree.err;
-    if (err == ERR_OK) {
-        (*out_plan)->is_inline = true;
-    }
-    return err;
+    TRY(tree.err);
+    TRY(csi_plan_make(volume, arena, out_plan));
+    (*out_plan)->is_inline = true;
+    return ERR_OK;
 }
 
 /* -- Objects to fetch -------------------------------------------------------------------------- */
@@ -268,12 +267,9 @@ static void advance(struct csi_plan *plan)
 enum err csi_plan_take(
     struct csi_plan *plan, const struct doc *answer, struct arena *arena, struct error *error)
 {
-    enum err err = take(plan, answer, arena, error);
-
-    if (err == ERR_OK) {
-        advance(plan);
-    }
-    return err;
+    TRY(take(plan, answer, arena, error));
+    advance(plan);
+    return ERR_OK;
 }
 
 bool csi_plan_skip(struct csi_plan *plan, const struct error *cause)

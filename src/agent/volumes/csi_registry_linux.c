@@ -15,6 +15,7 @@
 #include "base/backoff.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/quota/resource_name.h"
 #include "schema/syntax.h"
@@ -222,10 +223,7 @@ static enum err register_driver(
     }
     line.socket = socket;
     csi_call_init(&call, &line);
-    err = csi_call_send(&call, "/pluginregistration.Registration/GetInfo", error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(csi_call_send(&call, "/pluginregistration.Registration/GetInfo", error));
     err = read_info(buffer_bytes(&call.answer), socket, &plugin->driver, error);
     if (err == ERR_OK && is_csi(&plugin->driver)) {
         err = read_node(registry, &plugin->driver, plugin->is_slow, error);

@@ -12,6 +12,7 @@
 #include "agent/grpc/grpc_client.h"
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
+#include "base/try.h"
 
 enum { SEND_TIMEOUT_S = 10 };
 
@@ -136,15 +137,10 @@ enum err grpc_call(const struct grpc_endpoint *endpoint, const char *method, str
     if (err != ERR_OK) {
         return error_set(error, err, "cannot call %s: %s", method, err_text(err));
     }
-    err = connect_to(&call, endpoint->socket, error);
-    while (err == ERR_OK && !call.client.is_closed) {
-        err = send_all(&call, error);
-        if (err == ERR_OK) {
-            err = receive(&call, error);
-        }
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(connect_to(&call, endpoint->socket, error));
+    while (!call.client.is_closed) {
+        TRY(send_all(&call, error));
+        TRY(receive(&call, error));
     }
     if (call.client.has_status && endpoint->out_status != NULL) {
         *endpoint->out_status = call.client.status;

@@ -7,6 +7,7 @@
 
 #include "agent/images/folder_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
+#include "base/try.h"
 
 static const char *const PLUGINS[] = {
     "kubernetes.io~empty-dir", "kubernetes.io~local-volume", "kubernetes.io~nfs"};
@@ -21,9 +22,7 @@ static enum err make_directories(const char *root, char *path, struct error *err
         *end = '\0';
         err = volume_disk_folder(path, 0750, VOLUME_NO_GROUP, error);
         *end = '/';
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(err);
     }
     return volume_disk_folder(path, 0750, VOLUME_NO_GROUP, error);
 }
@@ -31,30 +30,27 @@ static enum err make_directories(const char *root, char *path, struct error *err
 enum err kubelet_paths_add_pod(const char *root, const char *pod_uid, struct error *error)
 {
     char path[FOLDER_PATH_MAX];
-    enum err err = folder_path(path, error, "%s/pods/%s", root, pod_uid);
 
-    return err == ERR_OK ? make_directories(root, path, error) : err;
+    TRY(folder_path(path, error, "%s/pods/%s", root, pod_uid));
+    return make_directories(root, path, error);
 }
 
 enum err kubelet_paths_bind(
     const struct kubelet_path *path, const char *source, struct error *error)
 {
     char target[FOLDER_PATH_MAX];
-    enum err err;
+    enum err err = ERR_OK;
 
     if (path->name == NULL || path->name[0] == '\0' || path->name[0] == '.' ||
         strchr(path->name, '/') != NULL) {
         return error_set(error, ERR_INVALID, "the volume has no valid name");
     }
-    err = folder_path(target, error, "%s/pods/%s/volumes/%s/%s", path->root, path->pod_uid,
-        PLUGINS[path->plugin], path->name);
-    if (err != ERR_OK || volume_disk_is_mount(target)) {
-        return err;
+    TRY(folder_path(target, error, "%s/pods/%s/volumes/%s/%s", path->root, path->pod_uid,
+        PLUGINS[path->plugin], path->name));
+    if (volume_disk_is_mount(target)) {
+        return ERR_OK;
     }
-    err = make_directories(path->root, target, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(make_directories(path->root, target, error));
     /* The mount is private and not recursive, or undoing it would also unmount what is mounted
      * inside the volume itself. */
     if (mount(source, target, NULL, MS_BIND, NULL) != 0 ||
@@ -91,15 +87,12 @@ static enum err unbind_plugin(const char *volumes, const char *plugin, struct er
 {
     char directory[FOLDER_PATH_MAX];
     struct unbinding unbinding = {.directory = directory};
-    enum err err = folder_path(directory, error, "%s/%s", volumes, plugin);
 
-    if (err != ERR_OK || !folder_has(directory)) {
-        return err;
+    TRY(folder_path(directory, error, "%s/%s", volumes, plugin));
+    if (!folder_has(directory)) {
+        return ERR_OK;
     }
-    err = folder_list(directory, unbind, &unbinding, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_list(directory, unbind, &unbinding, error));
     if (unbinding.error.code != ERR_OK) {
         *error = unbinding.error;
         return error->code;
@@ -111,18 +104,15 @@ static enum err unbind_plugin(const char *volumes, const char *plugin, struct er
 enum err kubelet_paths_unbind(const char *root, const char *pod_uid, struct error *error)
 {
     char path[FOLDER_PATH_MAX];
-    enum err err = folder_path(path, error, "%s/pods/%s/volumes", root, pod_uid);
 
-    for (size_t i = 0; i < KUBELET_PLUGINS && err == ERR_OK; i++) {
-        err = unbind_plugin(path, PLUGINS[i], error);
+    TRY(folder_path(path, error, "%s/pods/%s/volumes", root, pod_uid));
+    for (size_t i = 0; i < KUBELET_PLUGINS; i++) {
+        TRY(unbind_plugin(path, PLUGINS[i], error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_path(path, error, "%s/pods/%s/volumes/kubernetes.io~csi", root, pod_uid);
-    for (int level = 0; level < 3 && err == ERR_OK; level++) {
+    TRY(folder_path(path, error, "%s/pods/%s/volumes/kubernetes.io~csi", root, pod_uid));
+    for (int level = 0; level < 3; level++) {
         (void)rmdir(path);
         *strrchr(path, '/') = '\0';
     }
-    return err;
+    return ERR_OK;
 }

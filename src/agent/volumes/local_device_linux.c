@@ -16,6 +16,7 @@
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 enum { CHUNK_SIZE = 1 << 20, COMMAND_MS = 3600 * 1000, TYPE_MAX = 16 };
 
@@ -126,12 +127,9 @@ enum err local_device_mount(const struct local_device *device, struct error *err
         type[strspn(type, "abcdefghijklmnopqrstuvwxyz0123456789")] != '\0') {
         return error_set(error, ERR_INVALID, "invalid fsType \"%.64s\"", type);
     }
-    err = check_blank(device, &is_blank, error);
-    if (err == ERR_OK && is_blank) {
-        err = format(device, has_type ? type : "ext4", error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(check_blank(device, &is_blank, error));
+    if (is_blank) {
+        TRY(format(device, has_type ? type : "ext4", error));
     }
     err = mount_as(device, type, error);
     if (err != ERR_OK && !is_blank) {

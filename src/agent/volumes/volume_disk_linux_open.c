@@ -9,6 +9,7 @@
 
 #include "agent/images/folder_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
+#include "base/try.h"
 
 struct search {
     struct stat directory;
@@ -71,11 +72,10 @@ static void search_process(void *data, const char *pid)
 enum err volume_disk_check_not_open(const char *real_path, struct error *error)
 {
     struct search search = {.name = strrchr(real_path, '/'), .error = error};
-    enum err err;
 
     if (stat(real_path, &search.directory) != 0) {
         return folder_fail(error, "read", real_path);
     }
-    err = folder_list("/proc", search_process, &search, error);
-    return err == ERR_OK && search.is_found ? ERR_CONFLICT : err;
+    TRY(folder_list("/proc", search_process, &search, error));
+    return search.is_found ? ERR_CONFLICT : ERR_OK;
 }

@@ -18,6 +18,7 @@
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { DIRECTORY_MODE = 0777, SHARE_MS = 120000 };
@@ -158,9 +159,8 @@ static enum err mount_provisioned(
 {
     struct bytes rest = bytes_of_string(path), part;
     const char *made = mount->data_dir;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && text_next(&rest, '/', &part)) {
+    while (text_next(&rest, '/', &part)) {
         if (part.size == 0 || text_is(part, ".") || text_is(part, "..")) {
             return error_set(error, ERR_INVALID,
                 "\"%.200s\" is not a path inside the node's data directory", path);
@@ -169,16 +169,10 @@ static enum err mount_provisioned(
         if (made == NULL) {
             return error_set(error, ERR_NO_MEMORY, "out of memory");
         }
-        err = rest.size > 0 ? volume_disk_folder(made, 0711, VOLUME_NO_GROUP, error)
-                            : volume_disk_folder(made, DIRECTORY_MODE, mount->group, error);
+        TRY(rest.size > 0 ? volume_disk_folder(made, 0711, VOLUME_NO_GROUP, error)
+                          : volume_disk_folder(made, DIRECTORY_MODE, mount->group, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = apply_fs_group(mount, made, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(apply_fs_group(mount, made, error));
     return bind(mount, made, error);
 }
 
@@ -203,15 +197,10 @@ static enum err mount_device(
     if (device.target == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = volume_disk_folder(device.target, 0750, VOLUME_NO_GROUP, error);
-    if (err == ERR_OK) {
-        /* An interrupted attempt may have left a mount with the wrong mode. */
-        (void)umount2(device.target, MNT_DETACH | UMOUNT_NOFOLLOW);
-        err = local_device_mount(&device, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(volume_disk_folder(device.target, 0750, VOLUME_NO_GROUP, error));
+    /* An interrupted attempt may have left a mount with the wrong mode. */
+    (void)umount2(device.target, MNT_DETACH | UMOUNT_NOFOLLOW);
+    TRY(local_device_mount(&device, error));
     err = apply_fs_group(mount, device.target, error);
     if (err == ERR_OK) {
         err = bind(mount, device.target, error);
@@ -250,7 +239,6 @@ static enum err mount_local(const struct volume_mount *mount, const struct doc *
 {
     const char *path = volume_text(local, "path", arena);
     struct stat about;
-    enum err err;
 
     if (path == NULL || path[0] == '\0') {
         return error_set(error, ERR_INVALID, "the volume has no path");
@@ -268,8 +256,8 @@ static enum err mount_local(const struct volume_mount *mount, const struct doc *
         return error_set(
             error, ERR_UNSUPPORTED, "path \"%.300s\" is not a directory or block device", path);
     }
-    err = apply_fs_group(mount, path, error);
-    return err == ERR_OK ? bind(mount, path, error) : err;
+    TRY(apply_fs_group(mount, path, error));
+    return bind(mount, path, error);
 }
 
 static enum err mount_host_path(const struct volume_mount *mount, const struct doc *host,
@@ -277,18 +265,17 @@ static enum err mount_host_path(const struct volume_mount *mount, const struct d
 {
     const char *path = volume_text(host, "path", arena), *type = volume_text(host, "type", arena);
     struct stat about;
-    enum err err;
 
     if (path == NULL || path[0] != '/') {
         return error_set(error, ERR_INVALID, "the volume has no absolute path");
     }
-    err = volume_disk_host_path(path, type == NULL ? "" : type, error);
+    TRY(volume_disk_host_path(path, type == NULL ? "" : type, error));
     /* Only a file can be the mount point of a file, socket or device. */
-    if (err == ERR_OK && stat(path, &about) == 0 && !S_ISDIR(about.st_mode) &&
+    if (stat(path, &about) == 0 && !S_ISDIR(about.st_mode) &&
         (rmdir(mount->path) != 0 || mknod(mount->path, S_IFREG | 0600, 0) != 0)) {
         return fail(error, mount->path);
     }
-    return err == ERR_OK ? bind(mount, path, error) : err;
+    return bind(mount, path, error);
 }
 
 /* -- NFS --------------------------------------------------------------------------------------- */
@@ -368,21 +355,12 @@ static enum err mount_csi(const struct volume_mount *mount, const struct doc *cs
 {
     struct csi_volume volume;
     struct csi_mount made;
-    enum err err = read_csi(mount, arena, &volume, error);
 
     (void)csi;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = csi_publish(&volume, arena, &made, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_csi(mount, arena, &volume, error));
+    TRY(csi_publish(&volume, arena, &made, error));
     if (!made.has_group && csi_plan_applies_fs_group(mount->csi)) {
-        err = apply_fs_group(mount, made.path, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(apply_fs_group(mount, made.path, error));
     }
     return bind(mount, made.path, error);
 }
@@ -392,9 +370,9 @@ enum err volume_mount_republish(
 {
     struct csi_volume volume;
     struct csi_mount made;
-    enum err err = read_csi(mount, arena, &volume, error);
 
-    return err == ERR_OK ? csi_publish(&volume, arena, &made, error) : err;
+    TRY(read_csi(mount, arena, &volume, error));
+    return csi_publish(&volume, arena, &made, error);
 }
 
 enum err volume_mount_follow(
@@ -438,16 +416,10 @@ static enum err find_csi_device(const struct volume_mount *mount, const struct d
 {
     struct csi_volume volume;
     struct csi_mount made;
-    enum err err = read_csi(mount, arena, &volume, error);
 
     (void)source;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = csi_publish(&volume, arena, &made, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_csi(mount, arena, &volume, error));
+    TRY(csi_publish(&volume, arena, &made, error));
     *out_path = made.path;
     return ERR_OK;
 }
@@ -504,7 +476,6 @@ static enum err mount_any(
 {
     bool is_device = volume_is_device(mount->source);
     const char *path = NULL;
-    enum err err;
 
     if (!is_device && volume_disk_is_mount(mount->path)) {
         return ERR_OK;
@@ -512,9 +483,8 @@ static enum err mount_any(
     if (!is_device) {
         (void)unlink(mount->path); /* The mount point of a file outlasts a reboot. */
     }
-    err = is_device ? ERR_OK : volume_disk_folder(mount->path, 0750, VOLUME_NO_GROUP, error);
-    if (err != ERR_OK) {
-        return err;
+    if (!is_device) {
+        TRY(volume_disk_folder(mount->path, 0750, VOLUME_NO_GROUP, error));
     }
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         const struct doc *source = doc_lookup(mount->source, kinds[i].member);
@@ -523,8 +493,8 @@ static enum err mount_any(
             return kinds[i].mount(mount, source, arena, error);
         }
         if (source != NULL && kinds[i].find_device != NULL) {
-            err = kinds[i].find_device(mount, source, arena, &path, error);
-            return err == ERR_OK ? create_device_node(mount, path, error) : err;
+            TRY(kinds[i].find_device(mount, source, arena, &path, error));
+            return create_device_node(mount, path, error);
         }
     }
     return error_set(error, ERR_UNSUPPORTED, "the volume type is not supported by this node%s",

@@ -9,6 +9,7 @@
 #include "agent/images/folder_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 struct search {
@@ -48,7 +49,6 @@ static enum err check_new_user(
 {
     struct bytes owner = GET_TEXT(part->answer, PersistentVolume.spec.claimRef.uid);
     const struct doc one_pod = doc_text("ReadWriteOncePod");
-    enum err err;
 
     if (HAS(part->claim, PersistentVolumeClaim.metadata.deletionTimestamp)) {
         return error_set(error, ERR_CONFLICT, "the claim is being deleted");
@@ -65,12 +65,12 @@ static enum err check_new_user(
     if (!tree_has(GET(part->answer, PersistentVolume.spec.accessModes), &one_pod)) {
         return ERR_OK;
     }
-    err = folder_list(others->root, search_pod, others, error);
-    if (err == ERR_OK && others->is_used) {
+    TRY(folder_list(others->root, search_pod, others, error));
+    if (others->is_used) {
         return error_set(error, ERR_CONFLICT,
             "volume uses the ReadWriteOncePod access mode and is already in use by another pod");
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err volume_users_add(
@@ -89,11 +89,7 @@ enum err volume_users_add(
         return ERR_OK;
     }
     if (!is_mounted(root, pod_uid, plan->name)) { /* Earlier releases mounted without a record. */
-        enum err err = check_new_user(&others, &plan->parts[0], error);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(check_new_user(&others, &plan->parts[0], error));
     }
     if ((mkdir(directory, 0700) != 0 && errno != EEXIST) || symlink(plan->name, path) != 0) {
         return folder_fail(error, "create", path);

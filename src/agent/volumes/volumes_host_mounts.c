@@ -10,6 +10,7 @@
 #include "base/auto.h"
 #include "base/buffer.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/tree.h"
 
 /* $(NAME) becomes the variable's value, $$ a dollar; what is not set stays (Kubernetes' expansion
@@ -92,10 +93,7 @@ static enum err plan_sub_path(
         wanted->sub_path = "";
         return err;
     }
-    err = check_sub_path(wanted->sub_path, &call->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_sub_path(wanted->sub_path, &call->error));
     if (container == NULL || strchr(container, '/') != NULL) {
         return error_set(&call->error, ERR_INVALID, "the container has no valid name");
     }
@@ -216,11 +214,9 @@ enum err volumes_host_plan_mounts(struct volumes_call *call, const char *const *
     const struct doc *devices = doc_lookup(&call->container, "volumeDevices");
     size_t mounts_count = tree_count(list);
     size_t count = mounts_count + tree_count(devices);
-    enum err err = c_string_check(&call->container, NULL, &call->error);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(c_string_check(&call->container, NULL, &call->error));
     if (count > VOLUMES_MOUNTS_MAX) {
         return error_set(&call->error, ERR_TOO_MANY, "too many mounts: %zu, the limit is %d", count,
             VOLUMES_MOUNTS_MAX);
@@ -350,10 +346,11 @@ enum err volumes_host_run_mounts(struct volumes_call *call)
                 wanted->volume);
         }
     }
-    for (size_t i = 0; i < call->mounts_count && err == ERR_OK; i++) {
+    TRY(err);
+    for (size_t i = 0; i < call->mounts_count; i++) {
         if (call->wanted[i].has_files && call->keys_next == call->keys_count) {
-            err = create_mount_points(call, &call->mounts[i]);
+            TRY(create_mount_points(call, &call->mounts[i]));
         }
     }
-    return err;
+    return ERR_OK;
 }

@@ -4,6 +4,7 @@
 #include "agent/images/content/digest_linux.h"
 #include "base/auto.h"
 #include "base/platform.h"
+#include "base/try.h"
 
 enum { DEPTH_MAX = 4, MANIFESTS_MAX = 64 };
 
@@ -43,13 +44,10 @@ bool image_reader_fits(const struct image_reader *reader)
 static enum err read_manifest(struct image_reader *reader, const char *name, struct manifest *out)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = MANIFEST_SIZE_MAX};
-    enum err err = reader->read(reader->data, name, true, &text);
 
-    if (err == ERR_OK && reference_is_digest(bytes_of_string(name))) {
-        err = digest_verify_bytes(buffer_bytes(&text), name, reader->error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(reader->read(reader->data, name, true, &text));
+    if (reference_is_digest(bytes_of_string(name))) {
+        TRY(digest_verify_bytes(buffer_bytes(&text), name, reader->error));
     }
     digest_of(buffer_bytes(&text), reader->manifest_digest);
     return manifest_decode(buffer_bytes(&text), reader->arena, out, reader->error);
@@ -94,17 +92,13 @@ static enum err resolve(struct image_reader *reader, const char *name, unsigned 
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = IMAGE_CONFIG_SIZE_MAX};
     struct manifest manifest;
-    enum err err;
 
     if (depth > DEPTH_MAX || ++reader->manifests_read > MANIFESTS_MAX) {
         return error_set(reader->error, ERR_UNSUPPORTED,
             "manifest lists are nested more than %d deep, or have more than %d candidates",
             DEPTH_MAX, MANIFESTS_MAX);
     }
-    err = read_manifest(reader, name, &manifest);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_manifest(reader, name, &manifest));
     if (depth == 0) {
         memcpy(reader->root_digest, reader->manifest_digest, sizeof reader->root_digest);
     }
@@ -116,8 +110,8 @@ static enum err resolve(struct image_reader *reader, const char *name, unsigned 
             IMAGE_CONFIG_SIZE_MAX);
     }
     reader->manifest = manifest;
-    err = reader->read(reader->data, manifest.config.digest, false, &text);
-    return err == ERR_OK ? image_reader_set_config(reader, buffer_bytes(&text)) : err;
+    TRY(reader->read(reader->data, manifest.config.digest, false, &text));
+    return image_reader_set_config(reader, buffer_bytes(&text));
 }
 
 enum err image_reader_resolve(struct image_reader *reader, const char *name)
@@ -134,14 +128,8 @@ enum err image_reader_select(struct image_reader *reader, const struct manifest 
 
 enum err image_reader_set_config(struct image_reader *reader, struct bytes text)
 {
-    enum err err = digest_verify_bytes(text, reader->manifest.config.digest, reader->error);
-
-    if (err == ERR_OK) {
-        err = image_config_decode(text, reader->arena, &reader->config, reader->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(digest_verify_bytes(text, reader->manifest.config.digest, reader->error));
+    TRY(image_config_decode(text, reader->arena, &reader->config, reader->error));
     if (reader->config.layers_count != reader->manifest.layers_count) {
         return error_set(reader->error, ERR_CORRUPT,
             "the manifest has %zu layers, but the image configuration has %zu",
@@ -155,11 +143,9 @@ enum err image_reader_set_config(struct image_reader *reader, struct bytes text)
 
 enum err image_reader_store_config(const struct image_reader *reader, struct image_lease *lease)
 {
-    enum err err = image_lease_hold(lease, &reader->manifest, &reader->config, reader->error);
-
-    return err == ERR_OK ? image_store_put_blob(lease->store, reader->manifest.config.digest,
-                               reader->config_text, reader->error)
-                         : err;
+    TRY(image_lease_hold(lease, &reader->manifest, &reader->config, reader->error));
+    return image_store_put_blob(
+        lease->store, reader->manifest.config.digest, reader->config_text, reader->error);
 }
 
 struct image_record image_reader_record(const struct image_reader *reader, uint64_t wall_ms)

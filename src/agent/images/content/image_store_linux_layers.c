@@ -94,11 +94,8 @@ static enum err commit(struct image_lease *lease, const char *work, const char *
     size_t place, bool is_dependent, struct error *error)
 {
     char chain[REFERENCE_DIGEST_SIZE + 1], path[FOLDER_PATH_MAX];
-    enum err err = path_of(lease->store, "layers", diff_ids[place], path, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(path_of(lease->store, "layers", diff_ids[place], path, error));
     chain_of(diff_ids, place, chain);
     if (is_dependent && setxattr(work, CHAIN_ATTRIBUTE, chain, REFERENCE_DIGEST_SIZE, 0) != 0) {
         return folder_fail(error, "set an attribute of", work);
@@ -106,18 +103,14 @@ static enum err commit(struct image_lease *lease, const char *work, const char *
     if (syncfs(lease->fd) != 0) {
         return folder_fail(error, "sync", work);
     }
-    err = move_unless_present(work, path, error);
-    if (err != ERR_OK || image_store_has_layer(lease->store, diff_ids, place)) {
-        return err;
+    TRY(move_unless_present(work, path, error));
+    if (image_store_has_layer(lease->store, diff_ids, place)) {
+        return ERR_OK;
     }
-    err = folder_path(path, error, "%s/chains", image_store_dir(lease->store));
-    if (err == ERR_OK) {
-        err = folder_make(path, error);
-    }
-    if (err == ERR_OK) {
-        err = path_of(lease->store, "chains", chain, path, error);
-    }
-    return err == ERR_OK ? move_unless_present(work, path, error) : err;
+    TRY(folder_path(path, error, "%s/chains", image_store_dir(lease->store)));
+    TRY(folder_make(path, error));
+    TRY(path_of(lease->store, "chains", chain, path, error));
+    return move_unless_present(work, path, error);
 }
 
 static enum err unpack_and_commit(struct image_lease *lease, struct unpack_job job,
@@ -149,10 +142,11 @@ enum err image_store_add_layer(struct image_lease *lease, int fd, const char *co
         .diff_id = diff_ids[place],
         .lower_count = place,
         .progress = progress};
-    enum err err = folder_path(work, error, "%s/XXXXXX", lease->dir);
+    enum err err;
 
-    if (err != ERR_OK || image_store_has_layer(lease->store, diff_ids, place)) {
-        return err;
+    TRY(folder_path(work, error, "%s/XXXXXX", lease->dir));
+    if (image_store_has_layer(lease->store, diff_ids, place)) {
+        return ERR_OK;
     }
     if (mkdtemp(work) == NULL || chmod(work, LAYER_MODE) != 0) {
         return folder_fail(error, "create", work);

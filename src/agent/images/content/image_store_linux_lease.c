@@ -8,20 +8,16 @@
 
 #include "agent/images/content/digest_linux.h"
 #include "base/auto.h"
+#include "base/try.h"
 
 #define HELD_FILE "held"
 
 enum err image_lease_init(struct image_lease *lease, struct image_store *store, struct error *error)
 {
     AUTO(folder_close) int lock = -1;
-    enum err err = image_store_enter(store, &lock, error);
 
-    if (err == ERR_OK) {
-        err = folder_path(lease->dir, error, "%s/work/XXXXXX", image_store_dir(store));
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(image_store_enter(store, &lock, error));
+    TRY(folder_path(lease->dir, error, "%s/work/XXXXXX", image_store_dir(store)));
     if (mkdtemp(lease->dir) == NULL) {
         return folder_fail(error, "create", lease->dir);
     }
@@ -47,12 +43,9 @@ enum err image_lease_hold(struct image_lease *lease, const struct manifest *mani
     AUTO(folder_close) int lock = -1;
     AUTO(folder_close) int fd = -1;
     char chain[REFERENCE_DIGEST_SIZE + 1] = "";
-    enum err err = image_store_enter(lease->store, &lock, error);
     bool is_written;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(image_store_enter(lease->store, &lock, error));
     fd = openat(lease->fd, HELD_FILE, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
     is_written = fd >= 0 && dprintf(fd, "%s\n", manifest->config.digest) > 0;
     for (size_t i = 0; i < config->layers_count && is_written; i++) {
@@ -97,13 +90,11 @@ static void sweep_directory(void *data, const char *name)
 enum err image_lease_sweep(struct image_store *store, struct buffer *out_held, struct error *error)
 {
     struct sweep sweep = {.held = out_held};
-    enum err err = folder_path(sweep.dir, error, "%s/work", image_store_dir(store));
 
-    if (err == ERR_OK) {
-        err = folder_list(sweep.dir, sweep_directory, &sweep, error);
-    }
-    if (err == ERR_OK && sweep.error.code != ERR_OK) {
+    TRY(folder_path(sweep.dir, error, "%s/work", image_store_dir(store)));
+    TRY(folder_list(sweep.dir, sweep_directory, &sweep, error));
+    if (sweep.error.code != ERR_OK) {
         return error_set(error, sweep.error.code, "%s", sweep.error.text);
     }
-    return err;
+    return ERR_OK;
 }

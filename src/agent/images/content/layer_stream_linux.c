@@ -9,6 +9,7 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/check.h"
+#include "base/try.h"
 
 enum { BLOCK_SIZE = LAYER_STREAM_BLOCK_MAX, HEADER_MAX = 80 << 10, WINDOW_LOG_MAX = 29 };
 
@@ -130,12 +131,10 @@ enum err layer_stream_read(
     size_t size = 0;
 
     while (size == 0) {
-        enum err err = fill(stream, error);
-        size_t start = stream->start;
+        size_t start;
 
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(fill(stream, error));
+        start = stream->start;
         if (stream->format == FORMAT_UNKNOWN) {
             stream->format = detect(stream);
         }
@@ -144,11 +143,8 @@ enum err layer_stream_read(
             stream->start = stream->end;
             return ERR_OK;
         }
-        err = stream->format == FORMAT_GZIP ? read_gzip(stream, &size, error)
-                                            : read_zstd(stream, &size, error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(stream->format == FORMAT_GZIP ? read_gzip(stream, &size, error)
+                                          : read_zstd(stream, &size, error));
         if (size == 0 && stream->start == start && stream->is_in_frame) {
             return error_set(error, ERR_CORRUPT, "the compressed data is truncated");
         }

@@ -11,6 +11,7 @@
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/env_task.h"
+#include "base/try.h"
 
 enum { STEP_MS = 50, BACK_OFF_MS = 250, RETRY_AFTER_MAX_S = 60, SPACE_CHECK_MS = 500 };
 
@@ -85,16 +86,12 @@ static enum err on_bytes(void *data, struct bytes bytes)
 {
     struct transfer *transfer = data;
     struct pull_download *download = transfer->download;
-    enum err err;
 
     if (transfer->digest.size + bytes.size > transfer->blob->size) {
         return ERR_TOO_BIG;
     }
     transfer->claimed += bytes.size;
-    err = pull_space_claim(download->pull, bytes.size, &download->space_error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pull_space_claim(download->pull, bytes.size, &download->space_error));
     digest_update(&transfer->digest, bytes);
     return folder_write_all(download->fd, bytes);
 }
@@ -130,11 +127,9 @@ static enum err receive(struct transfer *transfer)
 static enum err fetch(struct pull_download *download, const struct descriptor *blob)
 {
     AUTO(transfer_deinit) struct transfer transfer = {.download = download, .blob = blob};
-    enum err err = digest_update_from_file(&transfer.digest, download->fd, &download->error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(digest_update_from_file(&transfer.digest, download->fd, &download->error));
     transfer.is_resumed = transfer.digest.size > 0;
     transfer.claimed = transfer.digest.size;
     pull_space_add(download->pull, transfer.claimed);

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 enum { RECORD_MAX = 1 << 20, ARENA_MAX = 64 << 20, STAMP_SIZE = 80 };
 
@@ -56,11 +57,11 @@ static enum err import(const struct pass *pass, const char *name, struct error *
     AUTO(buffer_deinit) struct buffer record = {.size_max = RECORD_MAX};
     char path[FOLDER_PATH_MAX], record_path[FOLDER_PATH_MAX], stamp[STAMP_SIZE];
     struct stat status;
-    enum err err = folder_path(path, error, "%s/%s", pass->options->dir, name);
 
-    err = err == ERR_OK ? folder_path(record_path, error, "%s/%s", pass->records, name) : err;
-    if (err != ERR_OK || stat(path, &status) != 0) {
-        return err != ERR_OK ? err : folder_fail(error, "open", path);
+    TRY(folder_path(path, error, "%s/%s", pass->options->dir, name));
+    TRY(folder_path(record_path, error, "%s/%s", pass->records, name));
+    if (stat(path, &status) != 0) {
+        return folder_fail(error, "open", path);
     }
     snprintf(stamp, sizeof stamp, "%lld %lld.%09ld", (long long)status.st_size,
         (long long)status.st_mtim.tv_sec, status.st_mtim.tv_nsec);
@@ -70,10 +71,9 @@ static enum err import(const struct pass *pass, const char *name, struct error *
     if (buffer_append(&record, stamp, strlen(stamp)) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = import_archive(
-        pass->store, path, NULL, pass->options->wall_ms, on_imported, &record, error);
-    return err == ERR_OK ? folder_write(record_path, buffer_bytes(&record), 0600, false, error)
-                         : err;
+    TRY(import_archive(
+        pass->store, path, NULL, pass->options->wall_ms, on_imported, &record, error));
+    return folder_write(record_path, buffer_bytes(&record), 0600, false, error);
 }
 
 static void on_name(void *data, const char *name)
@@ -90,23 +90,11 @@ static void on_name(void *data, const char *name)
 static enum err run_pass(struct pass *pass, struct error *error)
 {
     char images[FOLDER_PATH_MAX];
-    enum err err = folder_path(images, error, "%s/images", pass->options->data_dir);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_path(pass->records, error, "%s/archives", images);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_make(pass->records, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = image_store_create(images, &pass->store, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_path(images, error, "%s/images", pass->options->data_dir));
+    TRY(folder_path(pass->records, error, "%s/archives", images));
+    TRY(folder_make(pass->records, error));
+    TRY(image_store_create(images, &pass->store, error));
     return folder_list(pass->options->dir, on_name, pass, error);
 }
 

@@ -11,6 +11,7 @@
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/gate.h"
+#include "base/try.h"
 #include "schema/schema.h"
 
 enum { FILE_MAX = 1 << 20, ARENA_MAX = 32 << 20, INHERITED_MAX = 128 };
@@ -61,11 +62,9 @@ static enum err add_providers(struct image_sources *sources, const char *path, s
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = FILE_MAX};
     struct provider_config *all = &sources->providers, added;
-    enum err err = folder_read(path, &text, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_read(path, &text, error));
     err = provider_config_decode(buffer_bytes(&text), &sources->arena, &added, error);
     if (err == ERR_OK && all->count + added.count > PROVIDER_CONFIG_LIST_MAX) {
         err = error_set(error, ERR_TOO_MANY, "more than %d providers", PROVIDER_CONFIG_LIST_MAX);
@@ -104,11 +103,8 @@ static void on_provider_file_listed(void *data, const char *name)
 static enum err add_directory(struct image_sources *sources, const char *path, struct error *error)
 {
     struct provider_directory directory = {.sources = sources, .path = path, .error = error};
-    enum err err = folder_list(path, on_provider_file_listed, &directory, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_list(path, on_provider_file_listed, &directory, error));
     if (directory.err == ERR_OK && sources->providers.count == 0) {
         return error_set(error, ERR_NOT_FOUND, "%s has no .json, .yaml or .yml file", path);
     }
@@ -158,14 +154,9 @@ enum err image_sources_create(const struct image_sources_options *options,
         err = read_registries(sources, options->registries, error);
         sources->registries.skips_upstream = options->skips_upstream;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (options->provider_config != NULL) {
-        err = read_providers(sources, options->provider_config, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(read_providers(sources, options->provider_config, error));
     }
     *out_sources = sources;
     sources = NULL;
@@ -255,9 +246,9 @@ static enum err run(const struct image_sources *sources, const struct provider *
     snprintf(request, sizeof request,
         "{\"kind\":\"CredentialProviderRequest\",\"apiVersion\":\"%s\",\"image\":\"%s\"}\n",
         provider->api_version, image);
-    return err != ERR_OK ? err
-                         : command_ask(&(struct command){.args = args, .env = env},
-                               bytes_of_string(request), IMAGE_SOURCES_PLUGIN_MS, out_text, error);
+    TRY(err);
+    return command_ask(&(struct command){.args = args, .env = env}, bytes_of_string(request),
+        IMAGE_SOURCES_PLUGIN_MS, out_text, error);
 }
 
 static enum err query_provider(struct image_sources *sources, const struct provider *provider,
@@ -268,18 +259,13 @@ static enum err query_provider(struct image_sources *sources, const struct provi
     const char *const keys[PROVIDER_SCOPES] = {image, reference->domain, ""};
     struct provider_response response;
     bool is_cached;
-    enum err err;
 
     reference_write_name(reference, image);
     is_cached = cache_get(sources, provider, keys, &text);
-    err = is_cached ? ERR_OK : run(sources, provider, image, &text, error);
-    if (err != ERR_OK) {
-        return err;
+    if (!is_cached) {
+        TRY(run(sources, provider, image, &text, error));
     }
-    err = provider_response_decode(provider, buffer_bytes(&text), keyring, &response, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(provider_response_decode(provider, buffer_bytes(&text), keyring, &response, error));
     if (!is_cached && response.cache_ms > 0) {
         cache_put(sources, provider, keys[response.scope], response.cache_ms, &text);
     }

@@ -6,6 +6,7 @@
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/config/config_shape.h"
 #include "schema/field/field.h"
 #include "schema/tree.h"
@@ -15,12 +16,11 @@ static const char *const NOTHING[] = {NULL};
 static enum err read_list(const struct doc *doc, const char *key, struct arena *arena,
     const char *const **out_list, struct error *error)
 {
-    enum err err = plain_text_list(doc, key, PROVIDER_CONFIG_LIST_MAX, arena, out_list, error);
-
-    if (err == ERR_OK && *out_list == NULL) {
+    TRY(plain_text_list(doc, key, PROVIDER_CONFIG_LIST_MAX, arena, out_list, error));
+    if (*out_list == NULL) {
         *out_list = NOTHING;
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_env(
@@ -54,11 +54,8 @@ static enum err read_provider(
         {"env", DOC_ARRAY}, {0}};
     struct bytes name = GET_TEXT(doc, CredentialProvider.name);
     struct bytes version = GET_TEXT(doc, CredentialProvider.apiVersion);
-    enum err err = config_shape_check(doc, keys, PROVIDER_CONFIG_LIST_MAX, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(config_shape_check(doc, keys, PROVIDER_CONFIG_LIST_MAX, error));
     if (name.size == 0 || name.base[0] == '.' || memchr(name.base, '/', name.size) != NULL) {
         return error_set(error, ERR_INVALID, "name: expected the name of a program");
     }
@@ -80,14 +77,8 @@ static enum err read_provider(
     if (provider->name == NULL || provider->api_version == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = read_list(doc, "matchImages", arena, &provider->patterns, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_list(doc, "args", arena, &provider->args, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_list(doc, "matchImages", arena, &provider->patterns, error));
+    TRY(read_list(doc, "args", arena, &provider->args, error));
     return read_env(GET_LIST(doc, CredentialProvider.env), arena, provider, error);
 }
 
@@ -99,12 +90,10 @@ enum err provider_config_decode(
     struct provider_config config = {0};
     const struct doc *list;
     struct doc doc;
-    enum err err = doc_yaml_decode(text, arena, &doc, error);
+    enum err err;
 
-    err = err == ERR_OK ? config_shape_check(&doc, keys, PROVIDER_CONFIG_LIST_MAX, error) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_yaml_decode(text, arena, &doc, error));
+    TRY(config_shape_check(&doc, keys, PROVIDER_CONFIG_LIST_MAX, error));
     list = GET_LIST(&doc, CredentialProviderConfig.providers);
     if (!TEXT_IS(&doc, CredentialProviderConfig.kind, "CredentialProviderConfig") ||
         tree_count(list) == 0) {

@@ -7,6 +7,7 @@
 #include "agent/c_string.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/config/config_shape.h"
 #include "schema/field/field.h"
 
@@ -152,19 +153,19 @@ static enum err check_mirror(const struct doc *mirror, struct error *error)
     static const struct config_key keys[] = {{"endpoint", DOC_ARRAY}, {"rewrite", DOC_OBJECT}, {0}};
     const struct doc *endpoints = GET_LIST(mirror, RegistryMirror.endpoint);
     const struct doc *rules = GET(mirror, RegistryMirror.rewrite);
-    enum err err = config_shape_check(mirror, keys, REGISTRY_CONFIG_LIST_MAX, error);
     struct bytes host, path;
     const char *scheme;
     regex_t regex;
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(endpoints); i++) {
+    TRY(config_shape_check(mirror, keys, REGISTRY_CONFIG_LIST_MAX, error));
+    for (uint32_t i = 0; i < tree_count(endpoints); i++) {
         if (endpoints->elements[i].type != DOC_STRING ||
             !split_url(doc_bytes(&endpoints->elements[i]), &scheme, &host, &path)) {
             return error_set(error, ERR_INVALID,
                 "endpoint %u is not a URL such as https://mirror.example:5000", i + 1);
         }
     }
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(rules); i++) {
+    for (uint32_t i = 0; i < tree_count(rules); i++) {
         if (rules->members[i].value.type != DOC_STRING ||
             !compile(doc_key(&rules->members[i]), &regex)) {
             return error_set(error, ERR_INVALID,
@@ -172,7 +173,7 @@ static enum err check_mirror(const struct doc *mirror, struct error *error)
         }
         regfree(&regex);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err check_config(const struct doc *config, struct error *error)
@@ -183,19 +184,10 @@ static enum err check_config(const struct doc *config, struct error *error)
     static const struct config_key tls_keys[] = {{"ca_file", DOC_STRING}, {"cert_file", DOC_STRING},
         {"key_file", DOC_STRING}, {"insecure_skip_verify", DOC_BOOL}, {0}};
     const struct doc *tls = GET(config, RegistryConfig.tls);
-    enum err err = config_shape_check(config, keys, REGISTRY_CONFIG_LIST_MAX, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = config_shape_check(GET(config, RegistryConfig.auth), auth_keys, 0, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = config_shape_check(tls, tls_keys, 0, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(config_shape_check(config, keys, REGISTRY_CONFIG_LIST_MAX, error));
+    TRY(config_shape_check(GET(config, RegistryConfig.auth), auth_keys, 0, error));
+    TRY(config_shape_check(tls, tls_keys, 0, error));
     if ((GET_TEXT(tls, RegistryTLS.cert_file).size == 0) !=
         (GET_TEXT(tls, RegistryTLS.key_file).size == 0)) {
         return error_set(error, ERR_INVALID, "cert_file and key_file are needed together");
@@ -232,7 +224,8 @@ static enum err read_credentials(struct registry_config *config, struct error *e
             tree_set_bytes(&tree, &entries, doc_key(member), *auth);
         }
     }
-    return tree.err != ERR_OK ? tree.err : keyring_add_entries(&config->keyring, &entries, error);
+    TRY(tree.err);
+    return keyring_add_entries(&config->keyring, &entries, error);
 }
 
 enum err registry_config_decode(
@@ -242,32 +235,17 @@ enum err registry_config_decode(
     struct registry_config config = {.keyring.arena = arena};
     const struct doc *mirrors, *configs;
     struct doc doc;
-    enum err err = doc_yaml_decode(text, arena, &doc, error);
 
-    err = err == ERR_OK ? config_shape_check(&doc, keys, REGISTRY_CONFIG_LIST_MAX, error) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = c_string_check(&doc, NULL, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_yaml_decode(text, arena, &doc, error));
+    TRY(config_shape_check(&doc, keys, REGISTRY_CONFIG_LIST_MAX, error));
+    TRY(c_string_check(&doc, NULL, error));
     mirrors = GET(&doc, Registries.mirrors);
     configs = GET(&doc, Registries.configs);
     config.mirrors = mirrors != NULL ? *mirrors : doc_null();
     config.configs = configs != NULL ? *configs : doc_null();
-    err = check_all(mirrors, "mirrors", check_mirror, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_all(configs, "configs", check_config, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_credentials(&config, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_all(mirrors, "mirrors", check_mirror, error));
+    TRY(check_all(configs, "configs", check_config, error));
+    TRY(read_credentials(&config, error));
     *out_config = config;
     return ERR_OK;
 }
@@ -313,15 +291,15 @@ enum err registry_config_endpoint(const struct registry_config *config,
 enum err registry_config_files(const struct registry_config *config, struct arena *arena,
     enum err (*on_file)(const char *path, struct error *error), struct error *error)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; i < tree_count(&config->configs) && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < tree_count(&config->configs); i++) {
         const struct registry_tls tls = tls_of(&config->configs.members[i].value, arena);
         const char *const files[] = {tls.ca_file, tls.cert_file, tls.key_file};
 
-        for (size_t k = 0; k < sizeof files / sizeof files[0] && err == ERR_OK; k++) {
-            err = files[k] == NULL ? ERR_OK : on_file(files[k], error);
+        for (size_t k = 0; k < sizeof files / sizeof files[0]; k++) {
+            if (files[k] != NULL) {
+                TRY(on_file(files[k], error));
+            }
         }
     }
-    return err;
+    return ERR_OK;
 }

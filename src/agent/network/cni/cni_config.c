@@ -3,6 +3,7 @@
 
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 /* The type is used as a file name in the plugin directory. */
@@ -17,15 +18,11 @@ enum err cni_config_read(
 {
     struct doc file, network = doc_object(), plugins = doc_array();
     struct tree tree;
-    enum err err;
 
     if (text_begins(text, "\xef\xbb\xbf")) {
         text = bytes_of(text.base + 3, text.size - 3);
     }
-    err = doc_json_decode(text, arena, &file, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_json_decode(text, arena, &file, error));
     tree_init(&tree, arena);
     if (HAS(&file, CNINetwork.plugins)) {
         plugins = *GET_LIST(&file, CNINetwork.plugins);

@@ -22,6 +22,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { ARENA_MAX = 64 << 20, SHOWN_MAX = 300, PATH_SIZE = 2 * NETWORK_PATH_MAX };
@@ -237,10 +238,8 @@ static enum err run_plugin(
                                                      : fail_missing(dirs, &input, error);
 
     memcpy(command.stdio, streams.files, sizeof command.stdio);
-    err = err == ERR_OK ? command_start(&command, &pid, error) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(command_start(&command, &pid, error));
     code = await_exit(pid);
     if (doc_json_decode(read_stream(streams.files[1], run->tree.arena), run->tree.arena, out_output,
             NULL) != ERR_OK) {
@@ -288,16 +287,18 @@ static void await_retry(const struct cni *cni, const char *pod_uid)
 static enum err save(const struct cni *cni, const struct run *run, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = CNI_FILE_MAX};
-    enum err err = run->tree.err == ERR_OK ? doc_json_encode(&run->state, DOC_JSON_COMPACT, &text)
-                                           : run->tree.err;
+    enum err err = run->tree.err;
     char path[PATH_SIZE];
 
+    if (err == ERR_OK) {
+        err = doc_json_encode(&run->state, DOC_JSON_COMPACT, &text);
+    }
     if (err != ERR_OK) {
         return error_set(error, err, "cannot encode the pod's CNI state: %s", err_text(err));
     }
     state_path(cni, run->pod_uid, path);
-    err = folder_make(cni->state_dir, error);
-    return err == ERR_OK ? folder_write(path, buffer_bytes(&text), 0600, true, error) : err;
+    TRY(folder_make(cni->state_dir, error));
+    return folder_write(path, buffer_bytes(&text), 0600, true, error);
 }
 
 enum err cni_add(const struct cni *cni, const struct cni_pod *names, const char *netns,
@@ -310,11 +311,9 @@ enum err cni_add(const struct cni *cni, const struct cni_pod *names, const char 
         .pod_uid = pod->pod_uid,
         .netns = netns};
     struct doc network = doc_null(), result = doc_null();
-    enum err err = load(cni, &arena, &network, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(load(cni, &arena, &network, error));
     if (pod->ports_count > 0 && !cni_config_supports(&network, "portMappings")) {
         return error_set(error, ERR_UNSUPPORTED,
             "hostPort needs a CNI plugin with the capability portMappings, such as portmap");
@@ -329,13 +328,12 @@ enum err cni_add(const struct cni *cni, const struct cni_pod *names, const char 
             names->namespace, names->name, pod->pod_uid, pod->pod_uid));
     err = save(cni, &run, error);
     await_retry(cni, pod->pod_uid);
+    TRY(err);
     for (uint32_t i = 0; err == ERR_OK && i < GET_COUNT(&network, CNINetwork.plugins); i++) {
         err = run_plugin(&run, i, &result, error);
         tree_set(&run.tree, &run.state, "result", result);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (!cni_config_addresses(&result, pod)) {
         return error_set(error, ERR_UNSUPPORTED, "the CNI plugins gave the pod no IPv4 address");
     }
@@ -403,14 +401,10 @@ static bool delete_with_successor(const struct cni *cni, struct run *run)
 static enum err defer_deletion(const struct cni *cni, const char *pod_uid, struct error *error)
 {
     char path[PATH_SIZE], failed[PATH_SIZE];
-    enum err err;
 
     trace(TRACE_WARNING, "network", "pod %s: %s; the call will be repeated", pod_uid, error->text);
     failed_path(cni, "", failed);
-    err = folder_make(failed, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_make(failed, error));
     state_path(cni, pod_uid, path);
     failed_path(cni, pod_uid, failed);
     return utimensat(AT_FDCWD, path, NULL, 0) == 0 && rename(path, failed) == 0
@@ -431,10 +425,7 @@ enum err cni_delete(
         return ERR_OK;
     }
     state_path(cni, pod_uid, path);
-    err = read_state(&run, path, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_state(&run, path, error));
     /* The same bad configuration may break ADD and DEL, and must not block the pod's deletion. */
     is_added = tree_at(&run.state, "result") != NULL;
     err = run_deletion(&run, !is_added, error);

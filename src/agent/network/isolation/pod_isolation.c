@@ -11,6 +11,7 @@
 #include "base/doc_json.h"
 #include "base/map.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/pod/named_ports.h"
 
@@ -289,31 +290,16 @@ static enum err start(struct pod_isolation *isolation)
         .client = options->client,
         .on_passed = on_policies_changed,
         .data = isolation};
-    enum err err = doc_json_decode(
-        bytes_of_string(deny_unknown), &isolation->arena, &isolation->deny_unknown, NULL);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = policies_create(options->env, options->tables, options->node, &isolation->policies);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_json_decode(
+        bytes_of_string(deny_unknown), &isolation->arena, &isolation->deny_unknown, NULL));
+    TRY(policies_create(options->env, options->tables, options->node, &isolation->policies));
     policies_set_sink(isolation->policies, options->sink);
     source.policies = isolation->policies;
-    err = policy_source_create(&source, &isolation->source);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(policy_source_create(&source, &isolation->source));
     barrier.policies = policy_source_policies(isolation->source);
-    err = policy_barrier_create(&barrier, &isolation->barrier);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = former_peers_init(&isolation->former_peers, options->env, options->filter);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(policy_barrier_create(&barrier, &isolation->barrier));
+    TRY(former_peers_init(&isolation->former_peers, options->env, options->filter));
     return env_timer_create(options->env, on_timer_expired, isolation, &isolation->timer);
 }
 

@@ -11,6 +11,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/storage/attachment_name.h"
 #include "schema/tree.h"
 
@@ -56,15 +57,12 @@ enum err csi_record_write(const char *directory, const struct csi_record *record
     const struct csi_record_pod *pod, struct error *error)
 {
     char path[FOLDER_PATH_MAX], text[sizeof *record + 1];
-    enum err err = folder_path(path, error, "%s/" RECORD, directory);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_path(path, error, "%s/" RECORD, directory));
     (void)snprintf(text, sizeof text, "%s\n%s\n%s\n%s\n", record->socket, record->handle,
         record->staging, record->driver);
-    err = folder_write(path, bytes_of_string(text), 0644, true, error);
-    return err == ERR_OK ? write_vol_data(directory, record, pod, error) : err;
+    TRY(folder_write(path, bytes_of_string(text), 0644, true, error));
+    return write_vol_data(directory, record, pod, error);
 }
 
 static bool read_line(FILE *file, char out[CSI_RECORD_LINE_MAX])

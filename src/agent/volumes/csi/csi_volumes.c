@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/storage/attachment_name.h"
 
@@ -384,13 +385,11 @@ enum err csi_volumes_acquire(struct csi_volumes *volumes, const struct csi_reque
         .driver = volume_text(plan->volume, "spec.csi.driver", &arena),
         .handle = volume_text(plan->volume, "spec.csi.volumeHandle", &arena),
         .staging = ""};
-    enum err err = csi_check(&kept, error);
+    enum err err;
     struct node_volume *volume;
     struct csi_use *use;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(csi_check(&kept, error));
     if (pod_uid == NULL) {
         return error_set(error, ERR_INVALID, "the pod has no valid UID");
     }
