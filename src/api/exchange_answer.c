@@ -12,6 +12,7 @@
 #include "base/sha256.h"
 #include "base/shown_text.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum { GZIP_SIZE_MIN = 128 << 10 }; /* The same threshold as in kube-apiserver. */
 
@@ -125,12 +126,10 @@ bool exchange_takes_kept(const struct exchange *exchange)
 static enum err write_protobuf(const struct doc *doc, struct buffer *body)
 {
     AUTO(protobuf_writer_deinit) struct protobuf_writer writer = {0};
-    enum err err;
 
     protobuf_writer_init(&writer, EXCHANGE_REPLY_MAX);
-    err = kube_proto_encode(doc, &writer);
-    return err == ERR_OK ? buffer_append(body, protobuf_writer_bytes(&writer).base, writer.size)
-                         : err;
+    TRY(kube_proto_encode(doc, &writer));
+    return buffer_append(body, protobuf_writer_bytes(&writer).base, writer.size);
 }
 
 enum { USUAL_REQUEST_MAX = 8 << 10 };
@@ -159,8 +158,8 @@ static enum err write_doc(struct exchange *exchange, const struct doc *doc, cons
         buffer_reserve(body, exchange->body.size) == NULL) {
         return ERR_NO_MEMORY;
     }
-    err = doc_json_encode(doc, is_pretty(exchange) ? DOC_JSON_PRETTY : DOC_JSON_COMPACT, body);
-    return err == ERR_OK ? buffer_append(body, "\n", 1) : err;
+    TRY(doc_json_encode(doc, is_pretty(exchange) ? DOC_JSON_PRETTY : DOC_JSON_COMPACT, body));
+    return buffer_append(body, "\n", 1);
 }
 
 bool exchange_is_cached(struct exchange *exchange, const char *hash)

@@ -3,6 +3,7 @@
 
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -59,8 +60,9 @@ static enum err find(
     struct bytes namespace = GET_TEXT(pod, Pod.metadata.namespace);
     struct view_list list;
     struct object *object;
-    enum err err = view_list_kind(&list, view, kind, namespace);
+    enum err err = ERR_OK;
 
+    TRY(view_list_kind(&list, view, kind, namespace));
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         bool is_selected;
 
@@ -102,15 +104,14 @@ enum err eviction_ask(struct eviction *out_eviction, const struct view *view, co
     const struct doc *metadata, *old_status;
     struct doc status;
     int64_t allowed;
-    enum err err;
 
     *out_eviction = (struct eviction){0};
     if (!text_is(phase, "Running") || HAS(pod, Pod.metadata.deletionTimestamp)) {
         return ERR_OK;
     }
-    err = find(out_eviction, view, pod, tree);
-    if (err != ERR_OK || out_eviction->object == NULL) {
-        return err;
+    TRY(find(out_eviction, view, pod, tree));
+    if (out_eviction->object == NULL) {
+        return ERR_OK;
     }
     if (is_exempt(out_eviction, pod)) {
         out_eviction->object = NULL;

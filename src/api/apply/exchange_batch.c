@@ -105,7 +105,10 @@ static void merge_documents(struct exchange *exchange)
         return;
     }
     source.then = batch->stage.commands.view;
-    err = tree->err == ERR_OK ? command_batch_merge(&batch->stage.commands) : tree->err;
+    err = tree->err;
+    if (err == ERR_OK) {
+        err = command_batch_merge(&batch->stage.commands);
+    }
     if (err == ERR_OK) {
         err = rollback_plan_describe(&rollback->plan, &source, rollback->scopes);
     }

@@ -7,6 +7,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/text_match.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/history/history_field.h"
 #include "state/registry/type_registry.h"
@@ -132,7 +133,9 @@ void exchange_batch_fail(struct exchange *exchange)
         if (message.size > 0) {
             causes[count++] = batch->documents[i].error;
             err = buffer_append(&lines, "\n", 1);
-            err = err == ERR_OK ? buffer_append(&lines, message.base, message.size) : err;
+            if (err == ERR_OK) {
+                err = buffer_append(&lines, message.base, message.size);
+            }
         }
     }
     if (err != ERR_OK) {
@@ -223,14 +226,9 @@ static enum err make_target(
     AUTO(buffer_deinit) struct buffer name = {.size_max = HTTP_HEAD_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer namespace = {.size_max = HTTP_HEAD_SIZE_MAX};
     const struct schema_kind *kind = scope->kind;
-    enum err err = url_escape(scope->name, &name);
 
-    if (err == ERR_OK) {
-        err = url_escape(scope->namespace, &namespace);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(url_escape(scope->name, &name));
+    TRY(url_escape(scope->namespace, &namespace));
     child->head.target = text_format(&child->arena, "/api%s%s/%s%s%.*s/%s/%.*s%.*s",
         kind->group[0] == '\0' ? "" : "s/", kind->group, kind->version,
         namespace.size > 0 ? "/namespaces/" : "", TEXT_OF(buffer_bytes(&namespace)), kind->plural,
@@ -270,11 +268,8 @@ static enum err make_request(struct exchange *exchange,
     struct exchange_batch *batch = exchange_batch_of(exchange);
     const struct route_scope scope = {.view = batch->stage.commands.view};
     struct route *route = &child->route;
-    enum err err = make_target(child, &document->scope, query_of(exchange, document));
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(make_target(child, &document->scope, query_of(exchange, document)));
     child->stage = &batch->stage;
     child->actor = exchange->actor;
     child->credential = exchange->credential;

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/rollback/execution/rollback_deadline.h"
 #include "state/object_peek.h"
 
@@ -24,9 +25,8 @@ struct namespace_count {
 static enum err list_namespaces(struct exchange *exchange, struct map *counts)
 {
     const struct exchange_batch *batch = exchange_batch_of(exchange);
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < batch->count; i++) {
+    for (uint32_t i = 0; i < batch->count; i++) {
         const struct object_key key = rollback_scope_key(&batch->documents[i].scope);
         struct bytes name = rollback_deadline_namespace(&key);
         struct namespace_count *count;
@@ -39,9 +39,9 @@ static enum err list_namespaces(struct exchange *exchange, struct map *counts)
             return ERR_NO_MEMORY;
         }
         *count = (struct namespace_count){0};
-        err = map_set(counts, name, count);
+        TRY(map_set(counts, name, count));
     }
-    return err;
+    return ERR_OK;
 }
 
 static struct bytes packed_text(struct bytes map, const char *key)

@@ -9,6 +9,7 @@
 #include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/rollback/kinds/rollback_stuck_pods.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -29,22 +30,18 @@ static enum err apply_step(
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
     const struct object *object = step->now != NULL ? step->now : step->then;
     struct bytes key = object_key_encoded(object);
-    enum err err;
 
     if (step->verb == ROLLBACK_DELETE) {
         object_unref(object_map_delete(map, key));
         return ERR_OK;
     }
-    err = object_doc_pack(&step->wanted, &exchange->arena, &body);
-    if (err == ERR_OK) {
-        object_unref(
-            object_map_put(map, object_create(&(struct object_parts){.key = key,
-                                    .uid = object_uid(object),
-                                    .created_revision = object_created_revision(step->then),
-                                    .revision = object_revision(step->then),
-                                    .body = buffer_bytes(&body)})));
-    }
-    return err;
+    TRY(object_doc_pack(&step->wanted, &exchange->arena, &body));
+    object_unref(object_map_put(map, object_create(&(struct object_parts){.key = key,
+                                         .uid = object_uid(object),
+                                         .created_revision = object_created_revision(step->then),
+                                         .revision = object_revision(step->then),
+                                         .body = buffer_bytes(&body)})));
+    return ERR_OK;
 }
 
 /* Build the view used for authorization and admission: the current state, plus the plan's changes

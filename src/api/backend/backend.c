@@ -5,6 +5,7 @@
 #include "base/env_address.h"
 #include "base/ip.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/syntax.h"
@@ -123,18 +124,17 @@ static enum err add_slice(struct search *search, const struct doc *slice)
 {
     const struct doc *endpoints = GET(slice, EndpointSlice.endpoints);
     int64_t port = port_of(search, GET(slice, EndpointSlice.ports));
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; port != 0 && i < tree_count(endpoints) && err == ERR_OK; i++) {
+    for (uint32_t i = 0; port != 0 && i < tree_count(endpoints); i++) {
         const struct doc *endpoint = &endpoints->elements[i];
         const struct doc *ready = GET(endpoint, Endpoint.conditions.ready);
         const struct doc *address = tree_at(endpoint, "addresses.0");
 
         if (address != NULL && (ready == NULL || ready->boolean)) {
-            err = add_backend(search, doc_bytes(address), port, endpoint);
+            TRY(add_backend(search, doc_bytes(address), port, endpoint));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A Service without a selector may have EndpointSlices and no Endpoints. */
@@ -144,9 +144,9 @@ static enum err add_slices(
     const struct schema_kind *kind = builtin_kind(KIND_ENDPOINT_SLICE);
     const struct object *object;
     struct view_list list;
-    enum err err = view_list_kind(&list, view, kind, service->namespace);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(view_list_kind(&list, view, kind, service->namespace));
+    while ((object = view_list_next(&list)) != NULL) {
         struct bytes name;
         struct doc slice;
 
@@ -154,12 +154,10 @@ static enum err add_slices(
             !bytes_are_equal(name, service->name)) {
             continue;
         }
-        err = object_doc_of(object, kind, 0, search->arena, &slice);
-        if (err == ERR_OK) {
-            err = add_slice(search, &slice);
-        }
+        TRY(object_doc_of(object, kind, 0, search->arena, &slice));
+        TRY(add_slice(search, &slice));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err search_service(struct search *search, const struct view *view,
@@ -169,7 +167,6 @@ static enum err search_service(struct search *search, const struct view *view,
     const struct doc *spec = GET(doc, Service.spec);
     struct doc endpoints;
     uint64_t port;
-    enum err err;
 
     if (text_is(GET_TEXT(spec, ServiceSpec.type), "ExternalName") &&
         text_read_uint(service->port, &port)) {
@@ -179,10 +176,7 @@ static enum err search_service(struct search *search, const struct view *view,
     if (!find_port_name(doc, service->port, &search->port_name)) {
         return ERR_INVALID;
     }
-    err = read_object(view, KIND_ENDPOINTS, key, search->arena, &endpoints);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_object(view, KIND_ENDPOINTS, key, search->arena, &endpoints));
     return endpoints.type == DOC_NULL ? add_slices(search, view, service)
                                       : add_endpoints(search, &endpoints);
 }
@@ -324,11 +318,11 @@ enum err backend_find_agent(const struct view *view, struct bytes node, struct a
     struct bytes name = text_format(arena, "system:node:%.*s", TEXT_OF(node));
     struct doc doc;
     int64_t port;
-    enum err err = read_object(view, KIND_NODE, (struct object_key){.name = node}, arena, &doc);
 
-    if (err != ERR_OK || name.size == 0) {
+    TRY(read_object(view, KIND_NODE, (struct object_key){.name = node}, arena, &doc));
+    if (name.size == 0) {
         /* An empty name would match any agent's certificate. */
-        return err != ERR_OK ? err : ERR_NO_MEMORY;
+        return ERR_NO_MEMORY;
     }
     if (doc.type == DOC_NULL) {
         return ERR_NOT_FOUND;

@@ -10,6 +10,7 @@
 #include "base/json_slice.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { PAUSE_FIRST_MS = 100, PAUSE_MAX_MS = 5000, REVISION_MAX = 32, WATCH_S = 300 };
@@ -143,7 +144,6 @@ static enum err take_event(struct list_watch *watch, const struct doc *event)
     const struct doc *object = GET(event, WatchEvent.object);
     struct bytes type = GET_TEXT(event, WatchEvent.type);
     bool is_deleted = text_is(type, "DELETED");
-    enum err err = ERR_OK;
 
     if (text_is(type, "ERROR")) {
         watch->code = (unsigned)GET_INT(object, Status.code);
@@ -157,13 +157,11 @@ static enum err take_event(struct list_watch *watch, const struct doc *event)
     watch->has_events = true;
     watch->pause_ms = 0;
     if (is_deleted || text_is(type, "ADDED") || text_is(type, "MODIFIED")) {
-        err = watch->options.hooks->on_object(
-            watch->options.data, is_deleted ? LIST_WATCH_DELETED : LIST_WATCH_CHANGED, object);
+        TRY(watch->options.hooks->on_object(
+            watch->options.data, is_deleted ? LIST_WATCH_DELETED : LIST_WATCH_CHANGED, object));
     }
-    if (err == ERR_OK) {
-        take_revision(watch, object);
-    }
-    return err;
+    take_revision(watch, object);
+    return ERR_OK;
 }
 
 static void on_watch_ended(void *data, const struct api_outcome *outcome)
@@ -282,22 +280,19 @@ static enum err take_page(struct list_watch *watch, const struct api_outcome *ou
         hooks->on_list_begun(
             watch->options.data, GET_TEXT(page, ObjectList.metadata.resourceVersion));
     }
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(items) && items->type == DOC_ARRAY; i++) {
-        err = hooks->on_object(watch->options.data, LIST_WATCH_LISTED, &items->elements[i]);
+    for (uint32_t i = 0; i < tree_count(items) && items->type == DOC_ARRAY; i++) {
+        TRY(hooks->on_object(watch->options.data, LIST_WATCH_LISTED, &items->elements[i]));
     }
-    while (err == ERR_OK && json_slice_next(&texts, &text)) {
-        err = take_text(watch, LIST_WATCH_LISTED, text);
-    }
-    if (err != ERR_OK) {
-        return err;
+    while (json_slice_next(&texts, &text)) {
+        TRY(take_text(watch, LIST_WATCH_LISTED, text));
     }
     (void)snprintf(
         watch->token, TOKEN_MAX, "%.*s", TEXT_OF(GET_TEXT(page, ObjectList.metadata.continue_)));
     if (watch->token[0] == '\0') {
         take_revision(watch, page);
-        err = hooks->on_listed(watch->options.data);
+        TRY(hooks->on_listed(watch->options.data));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A page that was too large, or too slow, is asked for again with fewer objects, and one that
@@ -330,8 +325,11 @@ static void on_page(void *data, const struct api_outcome *outcome)
 {
     struct list_watch *watch = data;
     uint32_t page_max = watch->options.page_max;
-    enum err err = outcome->result == ERR_OK ? take_page(watch, outcome) : outcome->result;
+    enum err err = outcome->result;
 
+    if (err == ERR_OK) {
+        err = take_page(watch, outcome);
+    }
     watch->request = NULL;
     if (err != ERR_OK) {
         fail_page(watch, outcome, err);

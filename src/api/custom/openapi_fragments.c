@@ -10,6 +10,7 @@
 #include "base/doc_msgpack.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "crd/crd_openapi.h"
 #include "schema/builtin.h"
 #include "schema/openapi_paths.h"
@@ -166,14 +167,12 @@ void openapi_fragments_hash(struct openapi_selection selection, const char *base
 static enum err write_members(const struct doc *object, struct buffer *buffer, size_t *out_size)
 {
     size_t start = buffer->size;
-    enum err err = doc_json_encode(object, DOC_JSON_COMPACT, buffer);
 
-    if (err == ERR_OK) {
-        *out_size = buffer->size - start - strlen("{}");
-        memmove(buffer->base + start, buffer->base + start + 1, *out_size);
-        buffer->size = start + *out_size;
-    }
-    return err;
+    TRY(doc_json_encode(object, DOC_JSON_COMPACT, buffer));
+    *out_size = buffer->size - start - strlen("{}");
+    memmove(buffer->base + start, buffer->base + start + 1, *out_size);
+    buffer->size = start + *out_size;
+    return ERR_OK;
 }
 
 static enum err write_fragment(const struct openapi_fragment *fragment, enum openapi_form form,
@@ -183,24 +182,23 @@ static enum err write_fragment(const struct openapi_fragment *fragment, enum ope
     const struct schema_kind *kind = fragment->kind;
     struct doc versions, version, definitions, paths = doc_object();
     struct tree tree = {.arena = &arena};
-    enum err err = doc_msgpack_decode(
-        object_peek_value(fragment->definition, "spec", "versions"), &arena, &versions, NULL);
+    enum err err;
 
+    TRY(doc_msgpack_decode(
+        object_peek_value(fragment->definition, "spec", "versions"), &arena, &versions, NULL));
     /* Type-check the CRD version first. The OpenAPI encoders assume well-typed schema keywords, but
      * `reckon object put` can store anything. */
-    if (err == ERR_OK) {
-        err = schema_decode(
-            schema_field_at(builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION)->object, "spec.versions")
-                ->object,
-            &versions.elements[kind - registry_entry_of(fragment->definition)->versions], &arena,
-            &version, NULL, NULL);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(schema_decode(
+        schema_field_at(builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION)->object, "spec.versions")
+            ->object,
+        &versions.elements[kind - registry_entry_of(fragment->definition)->versions], &arena,
+        &version, NULL, NULL));
     definitions = crd_openapi_definitions(&tree, kind, &version, form != OPENAPI_V3_JSON);
     if (form == OPENAPI_V2_PROTOBUF) {
-        err = tree.err != ERR_OK ? tree.err : openapi_v2_write_custom(kind, &definitions, buffer);
+        err = tree.err;
+        if (err == ERR_OK) {
+            err = openapi_v2_write_custom(kind, &definitions, buffer);
+        }
         out_sizes[0] = buffer->size;
         return err;
     }
@@ -208,9 +206,9 @@ static enum err write_fragment(const struct openapi_fragment *fragment, enum ope
     if (form == OPENAPI_V2_JSON) {
         paths = openapi_v2_json_paths(&tree, &paths);
     }
-    err = tree.err != ERR_OK ? tree.err : write_members(&paths, buffer, &out_sizes[SECTION_PATHS]);
-    return err != ERR_OK ? err
-                         : write_members(&definitions, buffer, &out_sizes[SECTION_DEFINITIONS]);
+    TRY(tree.err);
+    TRY(write_members(&paths, buffer, &out_sizes[SECTION_PATHS]));
+    return write_members(&definitions, buffer, &out_sizes[SECTION_DEFINITIONS]);
 }
 
 /* Only a lack of memory is an error: one CRD that cannot be rendered must not hide the others. */
@@ -250,17 +248,14 @@ static enum err append_section(struct openapi_selection selection, enum openapi_
 {
     for (size_t i = 0; i < selection.count; i++) {
         const struct text *text = &selection.items[i].texts[form];
-        enum err err = render(&selection.items[i], form);
 
-        if (err == ERR_OK && text->sizes[section] > 0) {
-            err = buffer_append(
-                out, text->base + (section == 0 ? 0 : text->sizes[0]), text->sizes[section]);
+        TRY(render(&selection.items[i], form));
+        if (text->sizes[section] > 0) {
+            TRY(buffer_append(
+                out, text->base + (section == 0 ? 0 : text->sizes[0]), text->sizes[section]));
         }
-        if (err == ERR_OK && text->sizes[section] > 0 && form != OPENAPI_V2_PROTOBUF) {
-            err = buffer_append(out, ",", 1);
-        }
-        if (err != ERR_OK) {
-            return err;
+        if (text->sizes[section] > 0 && form != OPENAPI_V2_PROTOBUF) {
+            TRY(buffer_append(out, ",", 1));
         }
     }
     return ERR_OK;
@@ -273,11 +268,10 @@ enum err openapi_fragments_join(struct openapi_selection selection, enum openapi
      * the section itself, never a nested key. */
     const char *const openings[SECTION_COUNT] = {
         "\"paths\":{", form == OPENAPI_V3_JSON ? "\"schemas\":{" : "\"definitions\":{"};
-    enum err err;
 
     if (form == OPENAPI_V2_PROTOBUF) {
-        err = buffer_append(out, base.base, base.size);
-        return err != ERR_OK ? err : append_section(selection, form, 0, out);
+        TRY(buffer_append(out, base.base, base.size));
+        return append_section(selection, form, 0, out);
     }
     for (enum section section = 0; section < SECTION_COUNT; section++) {
         const uint8_t *found =
@@ -286,11 +280,8 @@ enum err openapi_fragments_join(struct openapi_selection selection, enum openapi
 
         CHECK(found != NULL);
         size = (size_t)(found - base.base) + strlen(openings[section]);
-        err = buffer_append(out, base.base, size);
-        err = err != ERR_OK ? err : append_section(selection, form, section, out);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(buffer_append(out, base.base, size));
+        TRY(append_section(selection, form, section, out));
         base = bytes_of(base.base + size, base.size - size);
         if (base.base[0] == '}' && out->base[out->size - 1] == ',') {
             out->size--;

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/proto_encode.h"
 #include "state/object_doc.h"
@@ -45,9 +46,8 @@ static enum err open_part(struct exchange *exchange, const struct object *object
 enum err exchange_doc_of(struct exchange *exchange, const struct object *object, unsigned flags,
     struct arena *arena, struct doc *out_doc)
 {
-    enum err err = object_doc_of(object, exchange->route.kind, flags, arena, out_doc);
-
-    return err == ERR_OK ? open_part(exchange, object, SECRET_ALL, arena, out_doc) : err;
+    TRY(object_doc_of(object, exchange->route.kind, flags, arena, out_doc));
+    return open_part(exchange, object, SECRET_ALL, arena, out_doc);
 }
 
 enum err exchange_unseal(
@@ -65,11 +65,11 @@ static enum err open_object(struct exchange *exchange, const struct schema_kind 
 {
     struct secret_keys keys = exchange_secret_keys(exchange);
     struct arena *arena = &exchange->arena;
-    enum err err = object_doc_of(object, kind, 0, arena, out_doc);
 
-    return err == ERR_OK && secret_is_in_object(kind, object)
+    TRY(object_doc_of(object, kind, 0, arena, out_doc));
+    return secret_is_in_object(kind, object)
                ? secret_open(&keys, object_uid(object), out_doc, arena, out_doc)
-               : err;
+               : ERR_OK;
 }
 
 enum err exchange_open_secret(
@@ -98,10 +98,7 @@ enum err exchange_expose(struct exchange *exchange, struct object *object)
         !secret_is_in_object(exchange->route.kind, object)) {
         return ERR_OK;
     }
-    err = exchange_doc_of(exchange, object, 0, &arena, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(exchange_doc_of(exchange, object, 0, &arena, &doc));
     if (form == OBJECT_PROTOBUF) {
         protobuf_writer_init(&message, TEXT_MAX);
         err = proto_encode(exchange->route.kind->object, &doc, &message);
@@ -111,9 +108,7 @@ enum err exchange_expose(struct exchange *exchange, struct object *object)
         err = doc_json_encode(&doc, DOC_JSON_COMPACT, &json);
         object_keep_text(object, form, buffer_bytes(&json));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     return object_text(object, form).size == 0 ? ERR_NO_MEMORY : ERR_OK;
 }
 

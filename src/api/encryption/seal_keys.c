@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "writer/writing.h"
 
 #define SEALED "sealed"
@@ -95,12 +96,8 @@ enum err seal_keys_put(struct writing *writing, const struct object *before,
         memmove(record->sealed, record->sealed + 1, record->count * sizeof record->sealed[0]);
     }
     record->sealed[record->count++] = buffer_bytes(&sealed);
-    if (err == ERR_OK) {
-        err = seal_keys_encode(record, &body);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(seal_keys_encode(record, &body));
     seal_keys_name(record->id, name);
     operation.payload = bytes_of(arena_copy(arena, buffer_bytes(&body)), body.size);
     operation.key = (struct object_key){.group = bytes_of_string(SEAL_KEYS_GROUP),
@@ -126,7 +123,8 @@ enum err seal_keys_make(struct writing *writing, const struct object *before,
     writing->source.on_chance_wanted(writing->source.data, secret, sizeof secret);
     err = seal_key_create(record->id, secret, &key);
     explicit_bzero(secret, sizeof secret);
-    return err == ERR_OK ? seal_keys_put(writing, before, record, key, root) : err;
+    TRY(err);
+    return seal_keys_put(writing, before, record, key, root);
 }
 
 static bool read_id(struct bytes name, uint8_t out_id[SEAL_ID_SIZE])
@@ -250,9 +248,9 @@ enum err seal_keys_current(
     uint64_t revision = 0;
     struct view_list list;
     struct object *object;
-    enum err err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(view_list_init(&list, view, &range, bytes_of(NULL, 0), 0));
+    while ((object = view_list_next(&list)) != NULL) {
         struct seal_keys_record record;
         struct object_key key;
         if (object_created_revision(object) > revision &&
@@ -263,11 +261,8 @@ enum err seal_keys_current(
             revision = object_created_revision(object);
         }
     }
-    if (err == ERR_OK) {
-        *out_key = revision == 0 ? NULL : seal_keys_find(keys, view, newest.id);
-        err = revision != 0 && *out_key == NULL ? ERR_UNAVAILABLE : ERR_OK;
-    }
-    return err;
+    *out_key = revision == 0 ? NULL : seal_keys_find(keys, view, newest.id);
+    return revision != 0 && *out_key == NULL ? ERR_UNAVAILABLE : ERR_OK;
 }
 
 /* A key that is requested but not generated yet is skipped. */
@@ -277,20 +272,18 @@ static enum err write_key(struct seal_keys *keys, const struct view *view,
     struct seal_keys_record record = {0};
     const struct seal_key *key;
     struct object_key location;
-    enum err err = object_key_decode(object_key_encoded(object), &location);
 
-    if (err == ERR_OK) {
-        err = seal_keys_decode(location.name, object_body(object), &record);
-    }
-    if (err != ERR_OK || record.count == 0) {
-        return err;
+    TRY(object_key_decode(object_key_encoded(object), &location));
+    TRY(seal_keys_decode(location.name, object_body(object), &record));
+    if (record.count == 0) {
+        return ERR_OK;
     }
     key = seal_keys_find(keys, view, record.id);
     if (key == NULL) {
         return ERR_UNAVAILABLE;
     }
-    err = buffer_append(out, seal_key_id(key), SEAL_ID_SIZE);
-    return err == ERR_OK ? buffer_append(out, seal_key_secret(key), SEAL_SECRET_SIZE) : err;
+    TRY(buffer_append(out, seal_key_id(key), SEAL_ID_SIZE));
+    return buffer_append(out, seal_key_secret(key), SEAL_SECRET_SIZE);
 }
 
 enum err seal_keys_write(struct seal_keys *keys, const struct view *view, struct buffer *out)
@@ -298,12 +291,12 @@ enum err seal_keys_write(struct seal_keys *keys, const struct view *view, struct
     const struct object_key_range range = seal_keys_range();
     const struct object *object;
     struct view_list list;
-    enum err err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        err = write_key(keys, view, object, out);
+    TRY(view_list_init(&list, view, &range, bytes_of(NULL, 0), 0));
+    while ((object = view_list_next(&list)) != NULL) {
+        TRY(write_key(keys, view, object, out));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- The decrypter ----------------------------------------------------------------------------- */

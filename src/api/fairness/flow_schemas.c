@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/groups/flowcontrol/flowcontrol_defaults.h"
 #include "state/object_doc.h"
@@ -40,7 +41,9 @@ static void read_stored(
             tree_set_bytes(tree, objects, GET_TEXT(&copy, Object.metadata.name), copy);
         }
     }
-    tree->err = tree->err == ERR_OK ? err : tree->err;
+    if (tree->err == ERR_OK) {
+        tree->err = err;
+    }
 }
 
 static void add_defaults(struct tree *tree, struct doc *schemas, struct doc *levels)
@@ -179,8 +182,9 @@ enum err flow_schemas_read(struct flow_schemas *schemas, const struct view *view
     }
     add_defaults(&tree, &objects, &levels);
     schemas->items = arena_alloc_array(tree.arena, objects.count, sizeof *schemas->items);
-    if (tree.err != ERR_OK || schemas->items == NULL) {
-        return tree.err != ERR_OK ? tree.err : ERR_TOO_BIG;
+    TRY(tree.err);
+    if (schemas->items == NULL) {
+        return ERR_TOO_BIG;
     }
     fairness_begin_levels(fairness);
     for (uint32_t i = 0; i < levels.count; i++) {

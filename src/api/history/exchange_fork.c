@@ -9,6 +9,7 @@
 #include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/fork/fork_stream.h"
 #include "history/fork/fork_view.h"
 #include "security/pki.h"
@@ -26,34 +27,35 @@ static enum err write_head(
     AUTO(buffer_deinit) struct buffer mark = {.size_max = FORK_STREAM_HEADER_MAX};
     AUTO(pki_secret_deinit) struct buffer keys = {.size_max = FORK_STREAM_HEADER_MAX};
     struct fork_stream stream = {0};
-    enum err err = fork_encode(&choice->origin, &mark);
 
-    if (err == ERR_OK && choice->has_secrets) {
-        err = seal_keys_write(&exchange->shared->seal_keys, exchange->view, &keys);
-    } else if (err == ERR_OK && fork_view_uses_key(exchange->view)) {
-        err = buffer_append(&keys, choice->key, sizeof choice->key);
+    TRY(fork_encode(&choice->origin, &mark));
+    if (choice->has_secrets) {
+        TRY(seal_keys_write(&exchange->shared->seal_keys, exchange->view, &keys));
+    } else if (fork_view_uses_key(exchange->view)) {
+        TRY(buffer_append(&keys, choice->key, sizeof choice->key));
     }
     stream.mark = buffer_bytes(&mark);
     stream.keys = buffer_bytes(&keys);
-    return err == ERR_OK ? fork_stream_begin(&stream, out) : err;
+    return fork_stream_begin(&stream, out);
 }
 
 static enum err write_snapshot(struct exchange *exchange, struct buffer *out)
 {
     struct exchange_flow *flow = &exchange->flow;
-    enum err err = ERR_OK;
+    enum err err;
 
-    while (err == ERR_OK && out->size < EXCHANGE_PORTION && flow->work < EXCHANGE_TURN) {
+    while (out->size < EXCHANGE_PORTION && flow->work < EXCHANGE_TURN) {
         size_t before = out->size;
 
         err = image_writer_next(exchange->image, CHUNK, out);
         flow->work += out->size - before;
-        if (err == ERR_OK && out->size == before) {
+        TRY(err);
+        if (out->size == before) {
             flow->is_over = true;
             break;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static void answer_fork(struct exchange *exchange)

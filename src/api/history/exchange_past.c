@@ -13,6 +13,7 @@
 #include "api/mirror/exchange_mirror.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "state/registry/type_registry.h"
 
@@ -204,7 +205,6 @@ enum err exchange_past_prepare_read(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
     struct core_read_past *past_read;
-    enum err err;
 
     if (exchange->past.read == NULL) {
         exchange->past.read = malloc(sizeof *exchange->past.read);
@@ -231,11 +231,8 @@ enum err exchange_past_prepare_read(struct exchange *exchange)
         past_read->range.end = (struct object_key_bytes){.size = 1, .base = {UINT8_MAX}};
         return ERR_OK;
     }
-    err = object_key_range_of(bytes_of_string(route->kind->stored_group),
-        bytes_of_string(route->kind->plural), route->namespace, &past_read->range);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_range_of(bytes_of_string(route->kind->stored_group),
+        bytes_of_string(route->kind->plural), route->namespace, &past_read->range));
     /* If the name is invalid, the whole range is read and the later lookup finds nothing. */
     if (route->verb == ROUTE_GET) {
         const struct object_key key = exchange_key(exchange, route->name);

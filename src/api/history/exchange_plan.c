@@ -5,6 +5,7 @@
 #include "api/exchange_write_impl.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
@@ -216,16 +217,11 @@ static enum err put(struct arena *arena, const struct object_key *key,
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
     struct object_key_bytes encoded;
     struct tree tree = {.arena = arena};
-    enum err err;
 
     translate_uids(&tree, identities, &document);
-    err = tree.err == ERR_OK ? object_key_encode(key, &encoded) : tree.err;
-    if (err == ERR_OK) {
-        err = object_doc_pack(&document, arena, &body);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(tree.err);
+    TRY(object_key_encode(key, &encoded));
+    TRY(object_doc_pack(&document, arena, &body));
     object_unref(object_map_put(
         map, object_create(&(struct object_parts){.key = object_key_bytes_of(&encoded),
                  .uid = identities->items[index].uid,
@@ -308,17 +304,14 @@ static enum err read_fields(struct exchange *exchange, struct tree *tree, const 
 {
     const struct object *object = view_get(view, key);
     struct doc document;
-    enum err err;
 
     *out_fields = doc_null();
     if (object == NULL) {
         return ERR_OK;
     }
-    err = exchange_open_object(exchange, kind, object, &document);
-    if (err == ERR_OK) {
-        *out_fields = rollback_restorable_fields(tree, kind, &document);
-    }
-    return err;
+    TRY(exchange_open_object(exchange, kind, object, &document));
+    *out_fields = rollback_restorable_fields(tree, kind, &document);
+    return ERR_OK;
 }
 
 static bool has_step(const struct rollback *rollback, const struct object_key *key)
@@ -344,20 +337,10 @@ static enum err is_in_conflict(struct exchange *exchange, const struct rollback 
     struct doc desired, base, now;
     struct tree tree = {.arena = &exchange->arena};
     bool is_partial = false;
-    enum err err;
 
-    err = read_fields(exchange, &tree, back->then, kind, key, &desired);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_fields(exchange, &tree, back->after, kind, key, &base);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_fields(exchange, &tree, exchange->view, kind, key, &now);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_fields(exchange, &tree, back->then, kind, key, &desired));
+    TRY(read_fields(exchange, &tree, back->after, kind, key, &base));
+    TRY(read_fields(exchange, &tree, exchange->view, kind, key, &now));
     if (desired.type != DOC_NULL && now.type != DOC_NULL) {
         /* An earlier run of the same plan may have created the object, so ignore the addresses that
          * this cluster allocated for it. */

@@ -12,6 +12,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -37,12 +38,12 @@ static enum err record_if_finished(struct exchange *exchange, struct object *obj
         return err;
     }
     kind = object_doc_kind(&key);
-    err = object_doc_of(object, kind, 0, &scratch, &doc);
-    if (err == ERR_OK && rollback_is_finished(kind, &doc)) {
+    TRY(object_doc_of(object, kind, 0, &scratch, &doc));
+    if (rollback_is_finished(kind, &doc)) {
         object_unref(
             object_map_put(&exchange->past.back.rollback->scan.finished, object_ref(object)));
     }
-    return err;
+    return ERR_OK;
 }
 
 static void record_if_reused(struct exchange *exchange, const struct change *change)

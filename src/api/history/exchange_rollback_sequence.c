@@ -7,6 +7,7 @@
 
 #include "api/errors/exchange_errors.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/rollback/plan/rollback_parts.h"
 #include "schema/history/history_field.h"
 #include "state/object_peek.h"
@@ -146,9 +147,8 @@ static enum err add_change(struct exchange *exchange, struct rollback_step step)
         tree.err = doc_copy(&change, &sequence->arena, &copy);
     }
     arena_release(&exchange->arena, mark);
-    return tree.err != ERR_OK
-               ? tree.err
-               : doc_array_append(&rollback->prediction.changes, &sequence->arena, copy);
+    TRY(tree.err);
+    return doc_array_append(&rollback->prediction.changes, &sequence->arena, copy);
 }
 
 /* The log does not have the last versions of what the simulated controllers have deleted. */
@@ -183,13 +183,12 @@ static enum err record_entry(struct exchange *exchange)
     if (outcome != NULL) {
         note_deleted(&rollback->scan.history, outcome);
     }
+    TRY(err);
     /* The simulation of the whole plan ended before the recreation. */
-    if (err == ERR_OK && outcome != NULL &&
-        rollback_has_verb(&prediction->sequence.plan, ROLLBACK_REPLACE)) {
-        err = rollback_consequences_of_new_pods(&prediction->pods, outcome);
+    if (outcome != NULL && rollback_has_verb(&prediction->sequence.plan, ROLLBACK_REPLACE)) {
+        TRY(rollback_consequences_of_new_pods(&prediction->pods, outcome));
     }
-    return err == ERR_OK ? rollback_sequence_add(&prediction->sequence, &rollback->plan, outcome)
-                         : err;
+    return rollback_sequence_add(&prediction->sequence, &rollback->plan, outcome);
 }
 
 static bool end_sequence(struct exchange *exchange)

@@ -6,6 +6,7 @@
 #include "api/identity/exchange_account.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "history/rollback/kinds/rollback_trash.h"
 #include "history/rollback/plan/doc_path.h"
@@ -25,22 +26,13 @@ static enum err rewrite(
     const struct schema_kind *kind;
     struct object_key key;
     struct doc doc;
-    enum err err = object_key_decode(object_key_encoded(object), &key);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(object_key_encoded(object), &key));
     kind = registry_kind_of(writing->source.view, &key);
-    err = object_doc_of(object, kind, 0, writing->source.arena, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, kind, 0, writing->source.arena, &doc));
     if (claim_ref != NULL) {
         doc_path_set(&writing->tree, &doc, "spec claimRef", claim_ref);
-        err = writing->tree.err;
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(writing->tree.err);
     }
     return writing_put(writing, kind, object, NULL, &doc);
 }
@@ -77,16 +69,15 @@ static enum err recreate(
 {
     struct writing_past past = {
         .uid = step->keeps_uid ? object_uid(step->then) : NULL, .has_status = step->keeps_status};
-    enum err err;
 
     if (step->keeps_creation_time) {
         past.created = GET_TEXT(&step->wanted, Object.metadata.creationTimestamp);
     }
-    err = writing_create_again(writing, step->kind, &past, &exchange->doc);
-    if (err == ERR_OK && step->trash != NULL) {
+    TRY(writing_create_again(writing, step->kind, &past, &exchange->doc));
+    if (step->trash != NULL) {
         return rollback_trash_restore(writing, step->trash);
     }
-    return err == ERR_OK && step->volume != NULL ? reserve_volume(writing, step) : err;
+    return step->volume != NULL ? reserve_volume(writing, step) : ERR_OK;
 }
 
 static enum err write_step(
@@ -319,5 +310,6 @@ enum err exchange_rollback_encode(struct exchange *exchange)
         }
     }
     buffer_clear(&exchange->command);
-    return err == ERR_OK ? writing_encode(&rollback->writing, &exchange->command) : err;
+    TRY(err);
+    return writing_encode(&rollback->writing, &exchange->command);
 }

@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum { GZIP_WINDOW_BITS = MAX_WBITS + 16, CHUNK_SIZE = 16 << 10 };
 
@@ -67,7 +68,6 @@ enum err gzip_writer_compress(struct gzip_writer *writer, struct buffer *buffer,
     struct isal_zstream *stream = &writer->stream;
     struct buffer plain = *buffer;
     uint8_t chunk[CHUNK_SIZE];
-    enum err err;
 
     stream->next_in = plain.size == 0 ? chunk : plain.base;
     stream->avail_in = (uint32_t)plain.size;
@@ -76,14 +76,12 @@ enum err gzip_writer_compress(struct gzip_writer *writer, struct buffer *buffer,
         stream->next_out = chunk;
         stream->avail_out = sizeof chunk;
         CHECK(isal_deflate(stream) == COMP_OK); /* Compression fails only on invalid parameters. */
-        err = buffer_append(&out, chunk, sizeof chunk - stream->avail_out);
-    } while (err == ERR_OK && (is_last ? stream->internal_state.state != ZSTATE_END
-                                       : stream->avail_in > 0 || stream->avail_out == 0));
-    if (err == ERR_OK) {
-        *buffer = out;
-        out = plain;
-    }
-    return err;
+        TRY(buffer_append(&out, chunk, sizeof chunk - stream->avail_out));
+    } while (is_last ? stream->internal_state.state != ZSTATE_END
+                     : stream->avail_in > 0 || stream->avail_out == 0);
+    *buffer = out;
+    out = plain;
+    return ERR_OK;
 }
 
 enum err gzip_compress(struct buffer *buffer)
@@ -110,5 +108,6 @@ enum err gzip_decompress(struct bytes compressed, struct buffer *out)
         err = buffer_append(out, chunk, sizeof chunk - stream.avail_out);
     } while (err == ERR_OK && status == Z_OK && stream.avail_out == 0);
     (void)inflateEnd(&stream);
-    return err == ERR_OK && (status != Z_STREAM_END || stream.avail_in > 0) ? ERR_MALFORMED : err;
+    TRY(err);
+    return status != Z_STREAM_END || stream.avail_in > 0 ? ERR_MALFORMED : ERR_OK;
 }

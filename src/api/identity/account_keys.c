@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "security/pki.h"
 #include "state/view_config.h"
 
@@ -43,49 +44,44 @@ static enum err decrypt_key(struct account_keys *keys, const struct doc *stored)
     const struct doc *sealed = tree_at(stored, "sealed");
     struct account_key item = {
         .key = keys->derived, .start_ms = (uint64_t)tree_int(stored, "startMs")};
-    enum err err = ERR_OK;
 
     if (item.start_ms > TIMESTAMP_MS_MAX || (sealed != NULL && sealed->type != DOC_BINARY)) {
         return ERR_MALFORMED;
     }
     if (sealed != NULL) {
         item.sealed = doc_bytes(sealed);
-        err = keys->root == NULL
-                  ? ERR_UNAUTHORIZED
-                  : seal_decrypt(keys->root, bytes_of_string(OBJECT_PATH), item.sealed, &pem);
-        if (err == ERR_OK) {
-            err = jwt_key_load(buffer_bytes(&pem), &item.owned, NULL);
+        if (keys->root == NULL) {
+            return ERR_UNAUTHORIZED;
         }
+        TRY(seal_decrypt(keys->root, bytes_of_string(OBJECT_PATH), item.sealed, &pem));
+        TRY(jwt_key_load(buffer_bytes(&pem), &item.owned, NULL));
         item.key = item.owned;
     } else {
         while (item.key != NULL && !text_is(tree_text(stored, "id"), jwt_key_id(item.key))) {
             item.key = jwt_key_next(item.key);
         }
-        err = item.key != NULL ? ERR_OK : ERR_UNAUTHORIZED;
+        if (item.key == NULL) {
+            return ERR_UNAUTHORIZED;
+        }
     }
-    if (err == ERR_OK) {
-        keys->items[keys->count++] = item;
-    }
-    return err;
+    keys->items[keys->count++] = item;
+    return ERR_OK;
 }
 
 static enum err decrypt_keys(struct account_keys *keys, struct bytes body)
 {
     const struct doc *list;
     struct doc object;
-    enum err err = doc_msgpack_decode(body, &keys->arena, &object, NULL);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_msgpack_decode(body, &keys->arena, &object, NULL));
     list = tree_at(&object, "keys");
     if (tree_count(list) == 0 || list->type != DOC_ARRAY || list->count > ACCOUNT_KEYS_MAX) {
         return ERR_MALFORMED;
     }
-    for (uint32_t i = 0; err == ERR_OK && i < list->count; i++) {
-        err = decrypt_key(keys, &list->elements[i]);
+    for (uint32_t i = 0; i < list->count; i++) {
+        TRY(decrypt_key(keys, &list->elements[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err account_keys_decode(struct account_keys *keys, struct bytes body)
@@ -130,8 +126,8 @@ enum err account_keys_encode(const struct account_keys *keys, struct buffer *out
         tree_append(&tree, &list, stored);
     }
     tree_set(&tree, &object, "keys", list);
-    return tree.err == ERR_OK ? doc_msgpack_encode(&object, DOC_WALK_CANONICAL, out_body)
-                              : tree.err;
+    TRY(tree.err);
+    return doc_msgpack_encode(&object, DOC_WALK_CANONICAL, out_body);
 }
 
 /* -- Following a view -------------------------------------------------------------------------- */
@@ -202,28 +198,24 @@ enum err account_keys_add(
     AUTO(pki_secret_deinit) struct buffer pem = {.size_max = PKI_PEM_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer sealed = {.size_max = ACCOUNT_KEYS_BODY_MAX};
     struct account_key item = {.start_ms = start_ms};
-    enum err err;
 
     if (keys->count == ACCOUNT_KEYS_MAX) {
         return error_set(error, ERR_TOO_MANY,
             "there are %d keys already: remove one with reckon signing-key remove",
             ACCOUNT_KEYS_MAX);
     }
-    err = jwt_key_generate(algorithm, &pem, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(jwt_key_generate(algorithm, &pem, error));
     if (seal_encrypt(keys->root, bytes_of_string(OBJECT_PATH), buffer_bytes(&pem), &sealed) ==
         ERR_OK) {
         item.sealed = bytes_of(arena_copy(&keys->arena, buffer_bytes(&sealed)), sealed.size);
     }
-    err = item.sealed.base != NULL ? jwt_key_load(buffer_bytes(&pem), &item.owned, error)
-                                   : error_set(error, ERR_NO_MEMORY, "out of memory");
-    if (err == ERR_OK) {
-        item.key = item.owned;
-        keys->items[keys->count++] = item;
+    if (item.sealed.base == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    return err;
+    TRY(jwt_key_load(buffer_bytes(&pem), &item.owned, error));
+    item.key = item.owned;
+    keys->items[keys->count++] = item;
+    return ERR_OK;
 }
 
 void account_keys_remove(struct account_keys *keys, unsigned index)

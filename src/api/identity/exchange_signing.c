@@ -17,6 +17,7 @@
 #include "base/base64.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -122,20 +123,11 @@ static enum err sign(struct exchange *exchange, const struct doc *object,
     struct pki_identity subject;
     struct signing signing = {.subject = &subject,
         .life_ms = 1000 * (uint64_t)GET_INT(spec, CertificateSigningRequestSpec.expirationSeconds)};
-    enum err err = base64_decode(GET_TEXT(spec, CertificateSigningRequestSpec.request), &request);
 
+    TRY(base64_decode(GET_TEXT(spec, CertificateSigningRequestSpec.request), &request));
     signing.request = buffer_bytes(&request);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pki_identity_read_request(signing.request, &subject, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_subject(&subject, is_node, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pki_identity_read_request(signing.request, &subject, error));
+    TRY(check_subject(&subject, is_node, error));
     if (is_serving && !has_only_purpose(spec, "server auth")) {
         return error_set(error, ERR_INVALID,
             "usages must be server auth, with digital signature or key encipherment");

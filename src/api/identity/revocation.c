@@ -8,6 +8,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "state/incarnation_key.h"
 #include "state/object_doc.h"
@@ -129,5 +130,6 @@ enum err revocation_encode(uint64_t wall_ms, const char *reason, struct buffer *
     if (reason[0] != '\0') {
         SET_FIELD(&tree, &object, Revocation.reason, doc_text(reason));
     }
-    return tree.err == ERR_OK ? object_doc_pack(&object, &arena, out_body) : tree.err;
+    TRY(tree.err);
+    return object_doc_pack(&object, &arena, out_body);
 }

@@ -5,6 +5,7 @@
 #include "base/env_address.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -84,10 +85,10 @@ enum err kubelet_endpoint_tls(const struct kubelet_settings *settings, const cha
         .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS),
         .allows_tls12 = true};
     uint16_t port;
-    enum err err = env_address_split(address, host, &port, error);
 
-    if (err != ERR_OK || settings->tls == NULL) {
-        return err;
+    TRY(env_address_split(address, host, &port, error));
+    if (settings->tls == NULL) {
+        return ERR_OK;
     }
     return tls_context_create(&options, out_tls, error);
 }

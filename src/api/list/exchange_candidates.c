@@ -3,6 +3,7 @@
 
 #include "api/exchange_impl.h"
 #include "base/auto.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 
 const struct bytes *exchange_candidates_node(const struct exchange *exchange)
@@ -60,12 +61,9 @@ enum err exchange_candidates_list(
     const struct schema_kind *kind = exchange->route.kind;
     const struct view *view = exchange->view;
     struct object_key_range range;
-    enum err err = object_key_range_of(bytes_of_string(kind->stored_group),
-        bytes_of_string(kind->plural), exchange->route.namespace, &range);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_range_of(bytes_of_string(kind->stored_group), bytes_of_string(kind->plural),
+        exchange->route.namespace, &range));
     if (collect_by_name(exchange, &map) || collect_by_node(exchange, &map)) {
         view_release(&exchange->list.candidates);
         exchange->list.candidates = view_create(&map, NULL, NULL, view_stat(view));

@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/proto_encode.h"
 #include "state/object_doc.h"
 #include "state/object_json.h"
@@ -60,14 +61,13 @@ enum err exchange_list_item_write(
     bool is_table = exchange->media.form == MEDIA_TABLE;
     struct tree tree;
     struct doc doc;
-    enum err err;
 
     if (exchange->media.form == MEDIA_PLAIN && exchange->route.kind->custom != NULL) {
         return exchange_append_typed(exchange, object, out);
     }
     if (exchange->media.form == MEDIA_PLAIN) {
-        err = exchange_expose(exchange, object);
-        return err == ERR_OK ? object_json_append(object, exchange->route.kind, out) : err;
+        TRY(exchange_expose(exchange, object));
+        return object_json_append(object, exchange->route.kind, out);
     }
     if (exchange_list_item_form(exchange) == OBJECT_ROW &&
         (object_text(object, OBJECT_ROW).size > 0 ||
@@ -75,22 +75,13 @@ enum err exchange_list_item_write(
         return table_row_append(object, exchange->route.kind,
             (int64_t)(exchange_now_ms(exchange) / 1000), scratch, out);
     }
-    err =
-        exchange_neighbour_doc(exchange, object, is_table ? 0 : OBJECT_DOC_METADATA, scratch, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = exchange_unseal(exchange, object, scratch, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(exchange_neighbour_doc(
+        exchange, object, is_table ? 0 : OBJECT_DOC_METADATA, scratch, &doc));
+    TRY(exchange_unseal(exchange, object, scratch, &doc));
     if (is_table) {
         tree_init(&tree, scratch);
         doc = exchange_table_row(exchange, &tree, &doc);
-        err = tree.err;
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(tree.err);
     }
     return doc_json_encode(&doc, DOC_JSON_COMPACT, out);
 }
@@ -103,18 +94,11 @@ enum err exchange_list_item_message(struct exchange *exchange, struct object *ob
     enum err err;
 
     if (exchange->media.form == MEDIA_PLAIN) {
-        err = exchange_expose(exchange, object);
-        return err == ERR_OK ? object_message(object, exchange->route.kind, writer, out_message)
-                             : err;
+        TRY(exchange_expose(exchange, object));
+        return object_message(object, exchange->route.kind, writer, out_message);
     }
-    err = exchange_neighbour_doc(exchange, object, OBJECT_DOC_METADATA, scratch, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = exchange_unseal(exchange, object, scratch, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(exchange_neighbour_doc(exchange, object, OBJECT_DOC_METADATA, scratch, &doc));
+    TRY(exchange_unseal(exchange, object, scratch, &doc));
     protobuf_writer_clear(writer);
     err = proto_encode(schema_struct_find(metadata), &doc, writer);
     *out_message = protobuf_writer_bytes(writer);
@@ -157,13 +141,11 @@ static enum err write_message(
 {
     AUTO(protobuf_writer_deinit) struct protobuf_writer writer = {0};
     struct bytes message;
-    enum err err;
 
     protobuf_writer_init(&writer, TEXT_MAX);
-    err = exchange_list_item_message(exchange, object, scratch, &writer, &message);
-    return err != ERR_OK || (exchange->media.form == MEDIA_PLAIN &&
-                                object_text(object, OBJECT_PROTOBUF).size > 0)
-               ? err
+    TRY(exchange_list_item_message(exchange, object, scratch, &writer, &message));
+    return exchange->media.form == MEDIA_PLAIN && object_text(object, OBJECT_PROTOBUF).size > 0
+               ? ERR_OK
                : buffer_append(out, message.base, message.size);
 }
 

@@ -6,6 +6,7 @@
 #include "api/metrics/exchange_metrics.h"
 #include "api/node_rights.h"
 #include "base/pick.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -90,14 +91,9 @@ static enum err reduce_pod(const struct object *object, struct arena *arena, str
     struct object_key key;
     struct doc shown = doc_object();
     struct tree tree = {.arena = arena};
-    enum err err = object_key_decode(object_key_encoded(object), &key);
 
-    if (err == ERR_OK) {
-        err = pick_read(object_body(object), visible, arena, out_pod);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(object_key_encoded(object), &key));
+    TRY(pick_read(object_body(object), visible, arena, out_pod));
     uuid_write(object_uid(object), uid);
     SET_FIELD(&tree, out_pod, Pod.kind, doc_text("Pod"));
     SET_FIELD(&tree, out_pod, Pod.apiVersion, doc_text("v1"));
@@ -119,7 +115,6 @@ enum err exchange_neighbour_doc(struct exchange *exchange, const struct object *
     unsigned flags, struct arena *arena, struct doc *out_doc)
 {
     bool is_neighbour = exchange->media.form == MEDIA_NEIGHBOURS;
-    enum err err;
 
     if (exchange_has_metrics(exchange)) {
         return exchange_metrics_doc(exchange, object, arena, out_doc);
@@ -130,9 +125,9 @@ enum err exchange_neighbour_doc(struct exchange *exchange, const struct object *
     if (exchange->route.kind->custom != NULL && !is_neighbour) { /* Selectors may test any value. */
         return exchange_doc_of(exchange, object, flags, arena, out_doc);
     }
-    err = object_doc_of(object, exchange->route.kind,
-        is_neighbour ? flags & OBJECT_DOC_TYPED : flags, arena, out_doc);
-    return err == ERR_OK && is_neighbour ? reduce_node(exchange, arena, out_doc) : err;
+    TRY(object_doc_of(object, exchange->route.kind, is_neighbour ? flags & OBJECT_DOC_TYPED : flags,
+        arena, out_doc));
+    return is_neighbour ? reduce_node(exchange, arena, out_doc) : ERR_OK;
 }
 
 /* Ports and hostNetwork are not compared, because they are immutable. */

@@ -2,6 +2,7 @@
 #include "api/metrics/exchange_metrics.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/groups/metrics/measurement.h"
@@ -121,28 +122,16 @@ enum err exchange_metrics_doc(struct exchange *exchange, const struct object *ob
     struct object_key key;
     uint64_t window_ms;
     struct tree tree = {.arena = arena};
-    enum err err = object_key_decode(object_key_encoded(object), &key);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = object_metrics_read(
-        exchange->view, is_pod ? object_peek_text(object, "spec", "nodeName") : key.name, &encoded);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = measurement_read(buffer_bytes(&encoded), &measurement);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(object_key_encoded(object), &key));
+    TRY(object_metrics_read(exchange->view,
+        is_pod ? object_peek_text(object, "spec", "nodeName") : key.name, &encoded));
+    TRY(measurement_read(buffer_bytes(&encoded), &measurement));
     if (is_pod && !measurement_find(buffer_bytes(&encoded), object_uid(object), &pod)) {
         return ERR_NOT_FOUND;
     }
-    err = object_doc_of(
-        object, builtin_kind(is_pod ? KIND_POD : KIND_NODE), OBJECT_DOC_METADATA, arena, &owner);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(
+        object, builtin_kind(is_pod ? KIND_POD : KIND_NODE), OBJECT_DOC_METADATA, arena, &owner));
     window_ms = is_pod ? add_containers(&tree, &pod, &containers) : measurement.node.window_ms;
     if (tree.err == ERR_OK && window_ms == 0) {
         return ERR_NOT_FOUND;

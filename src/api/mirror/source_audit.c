@@ -16,7 +16,9 @@ struct doc source_audit_read_member(struct tree *tree, struct bytes text, const 
     struct doc value;
     enum err err = doc_json_decode(json_slice_member(text, key), tree->arena, &value, NULL);
 
-    tree->err = tree->err == ERR_OK && err == ERR_NO_MEMORY ? err : tree->err;
+    if (tree->err == ERR_OK && err == ERR_NO_MEMORY) {
+        tree->err = err;
+    }
     return err == ERR_OK ? value : doc_null();
 }
 

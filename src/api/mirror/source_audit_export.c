@@ -6,6 +6,7 @@
 #include "base/doc_json.h"
 #include "base/json_slice.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
 
@@ -168,7 +169,8 @@ static enum err take_entry(struct source_audit_export *log, struct bytes entry)
     if (gke_payload.size > 0) {
         adapt_gke_record(&tree, &records.elements[0]);
     }
-    return tree.err != ERR_OK ? tree.err : log->on_record(log->data, &records.elements[0]);
+    TRY(tree.err);
+    return log->on_record(log->data, &records.elements[0]);
 }
 
 enum err source_audit_export_decode(struct source_audit_export *log, struct bytes text)
@@ -177,15 +179,14 @@ enum err source_audit_export_decode(struct source_audit_export *log, struct byte
 
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         struct bytes list = json_slice_member(text, lists[i]), entry;
-        enum err err = ERR_OK;
 
         if (!text_begins(list, "[")) {
             continue;
         }
-        while (err == ERR_OK && json_slice_next(&list, &entry)) {
-            err = take_entry(log, entry);
+        while (json_slice_next(&list, &entry)) {
+            TRY(take_entry(log, entry));
         }
-        return err;
+        return ERR_OK;
     }
     return take_entry(log, text);
 }

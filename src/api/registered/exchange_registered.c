@@ -8,6 +8,7 @@
 #include "base/base64.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -236,9 +237,7 @@ enum err exchange_add_openapi_paths(struct exchange *exchange, struct buffer *in
         return ERR_OK;
     }
     tree.err = doc_json_decode(buffer_bytes(index), tree.arena, &doc, NULL);
-    if (tree.err != ERR_OK) {
-        return tree.err;
-    }
+    TRY(tree.err);
     paths = tree_shallow(&tree, tree_at(&doc, "paths"));
     for (uint32_t i = 0; i < count; i++) {
         struct bytes path = text_format(
@@ -254,7 +253,8 @@ enum err exchange_add_openapi_paths(struct exchange *exchange, struct buffer *in
     doc = tree_shallow(&tree, &doc);
     tree_set(&tree, &doc, "paths", paths);
     buffer_clear(index);
-    return tree.err == ERR_OK ? doc_json_encode(&doc, DOC_JSON_COMPACT, index) : tree.err;
+    TRY(tree.err);
+    return doc_json_encode(&doc, DOC_JSON_COMPACT, index);
 }
 
 void exchange_write_apiservice_metrics(struct exchange *exchange, struct metric_text *text)
@@ -419,14 +419,14 @@ static enum err make_tls(struct exchange *exchange, const struct doc *spec, cons
     struct tls_options options = {.shows_as = exchange->shared->proxy_tls,
         .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS),
         .allows_tls12 = true};
-    enum err err = base64_decode(GET_TEXT(spec, APIServiceSpec.caBundle), &bundle);
 
+    TRY(base64_decode(GET_TEXT(spec, APIServiceSpec.caBundle), &bundle));
     options.trusts_anybody = GET_BOOL(spec, APIServiceSpec.insecureSkipTLSVerify);
     if (!options.trusts_anybody) {
         options.authority = buffer_bytes(&bundle);
     }
     options.host = host;
-    return err == ERR_OK ? tls_context_create(&options, &exchange->backend_tls, NULL) : err;
+    return tls_context_create(&options, &exchange->backend_tls, NULL);
 }
 
 /* Builds the X-Remote-* request headers. */

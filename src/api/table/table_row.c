@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 #include "schema/print_table.h"
@@ -24,16 +25,10 @@ static enum err append_cached(
     const struct header *header, struct bytes row, int64_t now, struct buffer *out)
 {
     char age[MOMENT_TEXT_MAX];
-    enum err err = buffer_append(out, row.base, header->age_at);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out, row.base, header->age_at));
     if (header->age_at > 0) {
-        err = buffer_append(out, age, moment_write_age(now - header->created, age));
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(buffer_append(out, age, moment_write_age(now - header->created, age)));
     }
     return buffer_append(out, row.base + header->age_at, row.size - header->age_at);
 }
@@ -108,23 +103,13 @@ enum err table_row_append(struct object *object, const struct schema_kind *kind,
     struct bytes text;
     struct header header;
     struct doc doc, row;
-    enum err err;
 
     if (find_cached(object, kind, &header, &text)) {
         return append_cached(&header, text, now, out);
     }
-    err = object_doc_of(object, kind, 0, scratch, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = print_table_row(kind, &doc, PRINT_TABLE_METADATA, now, scratch, &row);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = doc_json_encode(&row, DOC_JSON_COMPACT, out);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, kind, 0, scratch, &doc));
+    TRY(print_table_row(kind, &doc, PRINT_TABLE_METADATA, now, scratch, &row));
+    TRY(doc_json_encode(&row, DOC_JSON_COMPACT, out));
     /* The columns of a custom kind change with its definition. */
     if (kind->custom == NULL && object_text(object, OBJECT_ROW).size == 0) {
         cache(object, kind, &doc, &row, now, scratch);

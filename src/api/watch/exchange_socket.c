@@ -7,6 +7,7 @@
 #include "base/base64.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 
 #define PROTOCOLS "sec-websocket-protocol"
 #define TOKEN_PREFIX "base64url.bearer.authorization.k8s.io."
@@ -82,16 +83,10 @@ static enum err switch_protocol(struct exchange *exchange)
     AUTO(buffer_deinit) struct buffer accept = {.size_max = WEB_SOCKET_FRAME_MAX};
     struct exchange_socket *socket = &exchange->socket;
     struct exchange_reply *reply = &exchange->reply;
-    enum err err;
 
     buffer_init(&socket->output, OUTPUT_MAX);
-    err = web_socket_accept(http_head_value(&exchange->head, "sec-websocket-key"), &accept);
-    if (err == ERR_OK) {
-        err = web_socket_create(&hooks, NULL, &socket->output, &socket->socket);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(web_socket_accept(http_head_value(&exchange->head, "sec-websocket-key"), &accept));
+    TRY(web_socket_create(&hooks, NULL, &socket->output, &socket->socket));
     reply->code = 101;
     reply->framing = EXCHANGE_UPGRADED;
     reply->content_type = NULL;

@@ -7,6 +7,7 @@
 #include "api/webhook/webhook_client_impl.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "base/uuid.h"
 #include "security/pki.h"
@@ -276,17 +277,15 @@ static enum err start(struct transfer *transfer)
     enum err err;
 
     if (transfer->timer == NULL) {
-        err = env_timer_create(env, on_transfer_expired, transfer, &transfer->timer);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(env_timer_create(env, on_transfer_expired, transfer, &transfer->timer));
         env_timer_start(transfer->timer, (uint64_t)transfer->call->target.timeout_s * MS_PER_S, 0);
     }
     uuid_make(env, uid);
     uuid_write(uid, transfer->uid);
     err = webhook_review_encode(transfer->call, bytes_of_string(transfer->uid), &keys, &body);
     transfer->request_size = body.size;
-    return err == ERR_OK ? post(transfer, buffer_bytes(&body)) : err;
+    TRY(err);
+    return post(transfer, buffer_bytes(&body));
 }
 
 /* Start the transfers at the head of the queue, as far as there are connections. */
@@ -393,11 +392,9 @@ enum err webhook_client_send(struct webhook_client *client, struct webhook_batch
 {
     struct webhook_call *call;
     uint32_t cursor = 0;
-    enum err err = env_timer_create(client->options.env, on_batch_due, batch, &batch->timer);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(client->options.env, on_batch_due, batch, &batch->timer));
     list_init(&batch->transfers);
     list_push_back(&client->batches, &batch->link);
     while (err == ERR_OK && (call = webhook_cache_next_open(batch->cache, &cursor)) != NULL) {

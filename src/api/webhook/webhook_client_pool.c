@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/env_proxy.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/groups/admissionregistration/webhook_config.h"
 
@@ -285,12 +286,9 @@ static enum err open_connection(
 enum err webhook_pool_take(
     struct webhook_pool *pool, struct pool_connection **out_connection, struct error *error)
 {
-    enum err err = resolve(pool, error);
     struct list *link;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(resolve(pool, error));
     while ((link = list_pop_front(&pool->idle)) != NULL) {
         struct pool_connection *connection = LIST_ITEM(link, struct pool_connection, link);
 
