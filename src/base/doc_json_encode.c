@@ -6,6 +6,7 @@
 #include "base/doc_impl.h"
 #include "base/doc_json.h"
 #include "base/number.h"
+#include "base/try.h"
 #include "base/utf8.h"
 
 /* -- Any scalar, with a buffer that may have to grow ------------------------------------------- */
@@ -40,33 +41,33 @@ static size_t write_escape(uint8_t byte, char out_text[6])
 
 static enum err append_string(struct buffer *buffer, struct bytes text)
 {
-    enum err err = utf8_is_valid(text) ? append_text(buffer, "\"") : ERR_INVALID;
     size_t at = 0;
 
-    while (err == ERR_OK) {
+    if (!utf8_is_valid(text)) {
+        return ERR_INVALID;
+    }
+    TRY(append_text(buffer, "\""));
+    for (;;) {
         size_t end = doc_json_skip_plain(text, at);
         char escape[6];
 
         if (end > at) {
-            err = buffer_append(buffer, text.base + at, end - at);
+            TRY(buffer_append(buffer, text.base + at, end - at));
         }
-        if (err != ERR_OK || end == text.size) {
+        if (end == text.size) {
             break;
         }
-        err = buffer_append(buffer, escape, write_escape(text.base[end], escape));
+        TRY(buffer_append(buffer, escape, write_escape(text.base[end], escape)));
         at = end + 1;
     }
-    return err != ERR_OK ? err : append_text(buffer, "\"");
+    return append_text(buffer, "\"");
 }
 
 static enum err append_binary(struct buffer *buffer, struct bytes bytes)
 {
-    enum err err = append_text(buffer, "\"");
-
-    if (err == ERR_OK) {
-        err = base64_encode(bytes, buffer);
-    }
-    return err != ERR_OK ? err : append_text(buffer, "\"");
+    TRY(append_text(buffer, "\""));
+    TRY(base64_encode(bytes, buffer));
+    return append_text(buffer, "\"");
 }
 
 static enum err append_scalar(struct buffer *buffer, const struct doc *value)

@@ -8,6 +8,7 @@
 #include "base/doc_walk.h"
 #include "base/doc_yaml.h"
 #include "base/number.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "base/yaml_scalar.h"
 
@@ -34,7 +35,8 @@ static enum err emit(struct yaml_writer *writer, int is_initialized, yaml_event_
     if (yaml_emitter_emit(&writer->emitter, event) != 0) {
         return ERR_OK;
     }
-    return writer->err != ERR_OK ? writer->err : ERR_NO_MEMORY;
+    TRY(writer->err);
+    return ERR_NO_MEMORY;
 }
 
 /* Whether multi-line `text` survives a round trip as a literal block. */
@@ -94,9 +96,9 @@ static enum err emit_text(struct yaml_writer *writer, struct bytes text, bool is
 static enum err emit_binary(struct yaml_writer *writer, struct bytes bytes)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = SIZE_MAX / 2};
-    enum err err = base64_encode(bytes, &text);
 
-    return err != ERR_OK ? err : emit_text(writer, buffer_bytes(&text), false);
+    TRY(base64_encode(bytes, &text));
+    return emit_text(writer, buffer_bytes(&text), false);
 }
 
 static enum err emit_plain(struct yaml_writer *writer, const char *base, size_t size)
@@ -132,7 +134,6 @@ static enum err emit_step(struct yaml_writer *writer, const struct doc_step *ste
     bool is_object = step->value->type == DOC_OBJECT;
     yaml_event_t event;
     int is_initialized;
-    enum err err = ERR_OK;
 
     if (step->kind == DOC_STEP_END) {
         is_initialized = is_object ? yaml_mapping_end_event_initialize(&event)
@@ -140,10 +141,7 @@ static enum err emit_step(struct yaml_writer *writer, const struct doc_step *ste
         return emit(writer, is_initialized, &event);
     }
     if (step->member != NULL) {
-        err = emit_text(writer, doc_key(step->member), true);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(emit_text(writer, doc_key(step->member), true));
     }
     if (step->kind == DOC_STEP_VALUE) {
         return emit_value(writer, step->value);
@@ -162,7 +160,6 @@ static enum err emit_document(struct yaml_writer *writer, const struct doc *doc)
     doc_walk_init(&walk, doc, DOC_WALK_AS_IS);
     for (;;) {
         struct doc_step step = doc_walk_next(&walk);
-        enum err err;
 
         if (step.kind == DOC_STEP_DONE) {
             return ERR_OK;
@@ -170,34 +167,18 @@ static enum err emit_document(struct yaml_writer *writer, const struct doc *doc)
         if (step.kind == DOC_STEP_TOO_DEEP) {
             return ERR_TOO_DEEP;
         }
-        err = emit_step(writer, &step);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(emit_step(writer, &step));
     }
 }
 
 static enum err emit_all(struct yaml_writer *writer, const struct doc *doc)
 {
     yaml_event_t event;
-    enum err err;
 
-    err = emit(writer, yaml_stream_start_event_initialize(&event, YAML_UTF8_ENCODING), &event);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = emit(writer, yaml_document_start_event_initialize(&event, NULL, NULL, NULL, 1), &event);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = emit_document(writer, doc);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = emit(writer, yaml_document_end_event_initialize(&event, 1), &event);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(emit(writer, yaml_stream_start_event_initialize(&event, YAML_UTF8_ENCODING), &event));
+    TRY(emit(writer, yaml_document_start_event_initialize(&event, NULL, NULL, NULL, 1), &event));
+    TRY(emit_document(writer, doc));
+    TRY(emit(writer, yaml_document_end_event_initialize(&event, 1), &event));
     return emit(writer, yaml_stream_end_event_initialize(&event), &event);
 }
 

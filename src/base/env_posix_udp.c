@@ -10,6 +10,7 @@
 #include "base/env_address.h"
 #include "base/env_posix_inherit.h"
 #include "base/ip.h"
+#include "base/try.h"
 
 /* BATCH is the number of datagrams per system call. */
 enum { BATCH = 32, BATCHES_PER_TURN_MAX = 8, RECEIVE_BUFFER = 4 << 20 };
@@ -144,11 +145,8 @@ static enum err parse(const char *address, struct sockaddr_storage *out_at, stru
     struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)out_at;
     char host[ENV_HOST_MAX];
     uint16_t port;
-    enum err err = env_address_split(address, host, &port, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_address_split(address, host, &port, error));
     if (inet_pton(AF_INET, host, &v4->sin_addr) == 1) {
         v4->sin_family = AF_INET;
         v4->sin_port = htons(port);
@@ -193,11 +191,9 @@ static enum err open_udp(struct env_posix *world, const char *address, bool is_b
     struct sockaddr_storage at = {0};
     socklen_t size = sizeof at;
     struct env_udp *udp;
-    enum err err = parse(address, &at, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(parse(address, &at, error));
     udp = calloc(1, sizeof *udp);
     if (udp != NULL && is_bound) {
         udp->outgoing = calloc(1, sizeof *udp->outgoing);
@@ -233,25 +229,19 @@ static enum err open_udp(struct env_posix *world, const char *address, bool is_b
 enum err env_posix_udp_bind(struct env *env, const char *address, env_datagram_fn on_received,
     void *data, struct env_udp **out_udp, struct error *error)
 {
-    enum err err = open_udp(env_posix_of(env), address, true, out_udp, error);
-
-    if (err == ERR_OK) {
-        (*out_udp)->on_received = on_received;
-        (*out_udp)->data = data;
-    }
-    return err;
+    TRY(open_udp(env_posix_of(env), address, true, out_udp, error));
+    (*out_udp)->on_received = on_received;
+    (*out_udp)->data = data;
+    return ERR_OK;
 }
 
 enum err env_posix_udp_connect(struct env *env, const char *address, env_datagram_fn on_received,
     void *data, struct env_udp **out_udp, struct error *error)
 {
-    enum err err = open_udp(env_posix_of(env), address, false, out_udp, error);
-
-    if (err == ERR_OK) {
-        (*out_udp)->on_received = on_received;
-        (*out_udp)->data = data;
-    }
-    return err;
+    TRY(open_udp(env_posix_of(env), address, false, out_udp, error));
+    (*out_udp)->on_received = on_received;
+    (*out_udp)->data = data;
+    return ERR_OK;
 }
 
 const char *env_posix_udp_address(const struct env_udp *udp)

@@ -7,6 +7,7 @@
 #include "base/env_address.h"
 #include "base/ip.h"
 #include "base/text.h"
+#include "base/try.h"
 
 /* libcurl before 7.86 does not match CIDRs. */
 #define INTERNAL "localhost,127.0.0.1,127.0.0.0/8,::1,svc,cluster.local"
@@ -146,7 +147,8 @@ enum err env_proxy_choose(struct bytes url, const char **out_proxy, struct buffe
         }
     }
     *out_proxy = proxy != NULL ? proxy : "";
-    return err == ERR_OK ? buffer_append(out_exceptions, "", 1) : err;
+    TRY(err);
+    return buffer_append(out_exceptions, "", 1);
 }
 
 const char *env_proxy_find(const char *address)

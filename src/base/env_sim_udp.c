@@ -4,6 +4,7 @@
 
 #include "base/env_address.h"
 #include "base/env_sim_net.h"
+#include "base/try.h"
 
 struct datagram {
     struct list link;          /* In env_sim.datagrams, then in env_udp.received. */
@@ -118,11 +119,9 @@ enum err env_sim_udp_bind(struct env *env, const char *address, env_datagram_fn 
 {
     char host[ENV_HOST_MAX];
     uint16_t port;
-    enum err err = env_address_split(address, host, &port, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_address_split(address, host, &port, error));
     err = create(env_sim_boot(env), host, port, out_udp);
     if (err != ERR_OK) {
         return error_set(error, err, "cannot receive at %s: %s", address, err_text(err));
@@ -139,11 +138,9 @@ enum err env_sim_udp_connect(struct env *env, const char *address, env_datagram_
     struct env_sim_host *peer;
     char host[ENV_HOST_MAX];
     uint16_t port;
-    enum err err = env_address_split(address, host, &port, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_address_split(address, host, &port, error));
     peer = env_sim_net_find(boot, host);
     err = peer == NULL ? ERR_NOT_FOUND : create(boot, boot->host->name, 0, out_udp);
     if (err != ERR_OK) {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/json_stream.h"
 
+#include "base/try.h"
+
 static void track(struct json_stream *stream, uint8_t byte)
 {
     if (stream->is_escaped) {
@@ -23,8 +25,6 @@ static bool begins_entry(uint8_t byte)
 
 static enum err take(struct json_stream *stream, uint8_t byte)
 {
-    enum err err;
-
     if (stream->depth > 0 &&
         (stream->is_quoted ? byte == '\n' : stream->is_line_start && begins_entry(byte))) {
         stream->truncated++;
@@ -39,20 +39,17 @@ static enum err take(struct json_stream *stream, uint8_t byte)
         buffer_clear(&stream->object);
     }
     track(stream, byte);
-    err = buffer_append(&stream->object, &byte, 1);
-    return err == ERR_OK && stream->depth == 0
-               ? stream->on_object(stream->data, buffer_bytes(&stream->object))
-               : err;
+    TRY(buffer_append(&stream->object, &byte, 1));
+    return stream->depth == 0 ? stream->on_object(stream->data, buffer_bytes(&stream->object))
+                              : ERR_OK;
 }
 
 enum err json_stream_parse(struct json_stream *stream, struct bytes part)
 {
-    enum err err = ERR_OK;
-
-    for (size_t i = 0; i < part.size && err == ERR_OK; i++) {
-        err = take(stream, part.base[i]);
+    for (size_t i = 0; i < part.size; i++) {
+        TRY(take(stream, part.base[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 void json_stream_deinit(struct json_stream *stream)

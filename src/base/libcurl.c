@@ -5,6 +5,7 @@
 #include "base/beacon.h"
 #include "base/env_proxy.h"
 #include "base/library.h"
+#include "base/try.h"
 
 static const char *const functions[] = {
 #define FUNCTION(name) #name,
@@ -16,12 +17,11 @@ _Static_assert(sizeof(struct libcurl) == sizeof functions, "one pointer for each
 
 enum err libcurl_load(struct libcurl *out_lib, struct error *error)
 {
-    enum err err = library_load("libcurl.so.4", functions, sizeof functions / sizeof functions[0],
-        (library_function_fn *)out_lib, error);
-
-    return err == ERR_OK && out_lib->curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK
+    TRY(library_load("libcurl.so.4", functions, sizeof functions / sizeof functions[0],
+        (library_function_fn *)out_lib, error));
+    return out_lib->curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK
                ? error_set(error, ERR_NO_MEMORY, "libcurl: out of memory")
-               : err;
+               : ERR_OK;
 }
 
 void libcurl_set_proxy(const struct libcurl *lib, CURL *curl, struct bytes url)

@@ -2,6 +2,7 @@
 #include "base/line_merge.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 
 enum { SCRATCH_MAX = 1 << 30, SLIDES_PER_LINE = 8 };
 
@@ -124,13 +125,10 @@ static bool are_equal(const struct chunk *a, const struct chunk *b)
 /* Append the chunk and the common line after it. */
 static enum err append(const struct chunk *chunk, struct buffer *out)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = chunk->begin; err == ERR_OK && i <= chunk->end && i < chunk->lines.count;
-         i++) {
-        err = buffer_append(out, chunk->lines.items[i].base, chunk->lines.items[i].size);
+    for (uint32_t i = chunk->begin; i <= chunk->end && i < chunk->lines.count; i++) {
+        TRY(buffer_append(out, chunk->lines.items[i].base, chunk->lines.items[i].size));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err line_merge(
@@ -140,22 +138,27 @@ enum err line_merge(
     const uint32_t *in_ours = match(base, ours, &scratch);
     const uint32_t *in_theirs = match(base, theirs, &scratch);
     struct chunk old = {.lines = base}, our = {.lines = ours}, their = {.lines = theirs};
-    enum err err = in_ours != NULL && in_theirs != NULL ? ERR_OK : ERR_NO_MEMORY;
 
-    for (; err == ERR_OK && old.end <= base.count; old.end++) {
+    if (in_ours == NULL || in_theirs == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    for (; old.end <= base.count; old.end++) {
         our.end = in_ours[old.end];
         their.end = in_theirs[old.end];
         if (our.end == UNMATCHED || their.end == UNMATCHED) {
             continue;
         }
         if (are_equal(&old, &their) || are_equal(&our, &their)) {
-            err = append(&our, out);
+            TRY(append(&our, out));
         } else {
-            err = are_equal(&old, &our) ? append(&their, out) : ERR_CONFLICT;
+            if (!are_equal(&old, &our)) {
+                return ERR_CONFLICT;
+            }
+            TRY(append(&their, out));
         }
         old.begin = old.end + 1;
         our.begin = our.end + 1;
         their.begin = their.end + 1;
     }
-    return err;
+    return ERR_OK;
 }

@@ -5,6 +5,7 @@
 #include "base/doc_msgpack.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 
 static const struct pick *find(const struct pick *wanted, struct bytes key)
 {
@@ -40,27 +41,23 @@ static enum err read_object(struct pack_reader *reader, const struct pick *wante
         }
     }
     *out_object = doc_object();
-    return err == ERR_OK && count > 0
-               ? doc_object_make(arena, members, count, out_object, &duplicate)
-               : err;
+    TRY(err);
+    return count > 0 ? doc_object_make(arena, members, count, out_object, &duplicate) : ERR_OK;
 }
 
 static enum err read_array(struct pack_reader *reader, const struct pick *wanted,
     struct arena *arena, struct doc *out_array)
 {
     uint32_t left = pack_read_array(reader, DOC_COUNT_MAX);
-    enum err err = ERR_OK;
 
     *out_array = doc_array();
-    for (; left > 0 && err == ERR_OK && reader->err == ERR_OK; left--) {
+    for (; left > 0 && reader->err == ERR_OK; left--) {
         struct doc value;
 
-        err = read_value(reader, wanted, arena, &value);
-        if (err == ERR_OK) {
-            err = doc_array_append(out_array, arena, value);
-        }
+        TRY(read_value(reader, wanted, arena, &value));
+        TRY(doc_array_append(out_array, arena, value));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A fast path for small maps of strings, such as labels. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "base/utf8.h"
 
 enum { PIECE = 64, CHARACTER_MAX = 4 /* Bytes. */ };
@@ -38,9 +39,7 @@ static size_t find_escape(struct bytes text, bool has_lines, uint32_t *out_code,
 
 enum err shown_text_append(struct bytes text, bool has_lines, struct buffer *out)
 {
-    enum err err = ERR_OK;
-
-    while (err == ERR_OK && text.size > 0) {
+    while (text.size > 0) {
         /* Small pieces keep this linear, because a piece is validated again after each escape. */
         struct bytes piece = bytes_of(text.base, text.size < PIECE ? text.size : PIECE);
         char escape[SHOWN_TEXT_GROWTH + 1];
@@ -52,14 +51,14 @@ enum err shown_text_append(struct bytes text, bool has_lines, struct buffer *out
             piece.size++;
         }
         shown = find_escape(piece, has_lines, &code, &size);
-        err = buffer_append(out, text.base, shown);
-        if (err == ERR_OK && size > 0) {
+        TRY(buffer_append(out, text.base, shown));
+        if (size > 0) {
             (void)snprintf(escape, sizeof escape, "\\u%04x", code & 0xffff);
-            err = buffer_append(out, escape, SHOWN_TEXT_GROWTH);
+            TRY(buffer_append(out, escape, SHOWN_TEXT_GROWTH));
         }
         text = bytes_of(text.base + shown + size, text.size - shown - size);
     }
-    return err;
+    return ERR_OK;
 }
 
 struct bytes shown_text_make(struct arena *arena, struct bytes text, bool has_lines)

@@ -2,6 +2,7 @@
 #include "base/yaml_source.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "base/utf8.h"
 
 #define MARK "\xef\xbb\xbf"
@@ -105,10 +106,7 @@ enum err yaml_source_init(
 {
     *source = (struct yaml_source){.text = text, .own = {.size_max = size_max}};
     if (begins_with(text, 0xff, 0xfe) || begins_with(text, 0xfe, 0xff)) {
-        enum err err = convert(source, text, error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(convert(source, text, error));
     } else if (!utf8_is_valid(text)) {
         return error_set(
             error, ERR_MALFORMED, "byte %zu of the YAML is not UTF-8", utf8_valid_size(text));
