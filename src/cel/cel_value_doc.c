@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/base64.h"
+#include "base/try.h"
 #include "cel/cel_function.h"
 
 static enum err convert(
@@ -82,17 +83,16 @@ static enum err convert(
     case CEL_MAP:
         return convert_container(context, value, depth, out_doc);
     default:
-        return context->failure != ERR_OK ? context->failure : ERR_INVALID;
+        TRY(context->failure);
+        return ERR_INVALID;
     }
 }
 
 enum err cel_value_to_doc(struct cel_context *context, struct cel_value value, struct doc *out_doc)
 {
     struct doc doc;
-    enum err err = convert(context, value, 0, &doc);
 
-    if (err == ERR_OK) {
-        *out_doc = doc;
-    }
-    return err;
+    TRY(convert(context, value, 0, &doc));
+    *out_doc = doc;
+    return ERR_OK;
 }
