@@ -9,6 +9,7 @@
 #include "base/doc_yaml.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/up_host_linux.h"
 #include "schema/field/field.h"
 #include "security/pki.h"
@@ -166,11 +167,7 @@ static struct doc merge_list(struct tree *tree, const struct part *part, const s
 static enum err read_config(
     struct bytes text, struct arena *arena, struct doc *out_config, struct error *error)
 {
-    enum err err = doc_yaml_decode(text, arena, out_config, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_yaml_decode(text, arena, out_config, error));
     if (out_config->type == DOC_NULL) {
         *out_config = doc_object();
     }
@@ -194,14 +191,10 @@ enum err kubeconfig_merge(struct bytes existing, const struct kubeconfig *incomi
     struct tree tree = {.arena = &arena};
     struct doc old;
     struct doc new;
-    enum err err = read_config(existing, &arena, &old, error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = read_config(incoming->text, &arena, &new, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_config(existing, &arena, &old, error));
+    TRY(read_config(incoming->text, &arena, &new, error));
     if (has_name_conflict(&old, &new, incoming->former)) {
         rename_all(&tree, &new);
     }
@@ -211,7 +204,10 @@ enum err kubeconfig_merge(struct bytes existing, const struct kubeconfig *incomi
         tree_set(&tree, &old, parts[i].list, merge_list(&tree, &parts[i], &old, &new));
     }
     tree_set(&tree, &old, "current-context", *doc_get(&new, bytes_of_string("current-context")));
-    err = tree.err == ERR_OK ? doc_yaml_encode(&old, out) : tree.err;
+    err = tree.err;
+    if (err == ERR_OK) {
+        err = doc_yaml_encode(&old, out);
+    }
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", err_text(err));
 }
 
@@ -229,9 +225,8 @@ static enum err name_copy(const char *path, char out_copy[PATH_MAX], struct erro
 static enum err write_user_file(
     struct env *env, const char *path, struct bytes text, struct error *error)
 {
-    enum err err = data_dir_write_path(env, path, text, error);
-
-    return err == ERR_OK ? up_host_give(path, error) : err;
+    TRY(data_dir_write_path(env, path, text, error));
+    return up_host_give(path, error);
 }
 
 enum err kubeconfig_add(
@@ -247,17 +242,12 @@ enum err kubeconfig_add(
     if (up_host_resolve(path, real, NULL) == ERR_OK) {
         path = real;
     }
-    err = name_copy(path, copy, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(name_copy(path, copy, error));
     err = data_dir_read_path(env, path, &existing, error);
     if (err == ERR_NOT_FOUND) {
         return write_user_file(env, path, incoming->text, error);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     err = kubeconfig_merge(buffer_bytes(&existing), incoming, &merged, &reason);
     if (err != ERR_OK) {
         return error_set(error, err, "%s: %s", path, reason.text);
@@ -265,6 +255,6 @@ enum err kubeconfig_add(
     if (bytes_are_equal(buffer_bytes(&existing), buffer_bytes(&merged))) {
         return ERR_OK;
     }
-    err = write_user_file(env, copy, buffer_bytes(&existing), error);
-    return err == ERR_OK ? write_user_file(env, path, buffer_bytes(&merged), error) : err;
+    TRY(write_user_file(env, copy, buffer_bytes(&existing), error));
+    return write_user_file(env, path, buffer_bytes(&merged), error);
 }

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/text_table.h"
@@ -61,20 +62,18 @@ static enum err on_level(void *data, const struct state_record *record, struct e
     struct levels *levels = data;
     struct level_record level;
     struct object_key key;
-    enum err err = object_key_decode(record->key, &key);
 
     (void)error;
-    if (err == ERR_OK) {
-        err = level_decode(record->body, &level);
-    }
-    for (uint32_t i = 0; err == ERR_OK && i < levels->count; i++) {
+    TRY(object_key_decode(record->key, &key));
+    TRY(level_decode(record->body, &level));
+    for (uint32_t i = 0; i < levels->count; i++) {
         char name[JOIN_RECORD_NAME_MAX];
         join_record_name_server(levels->known[i].id, name);
         if (text_is(key.name, levels->known[i].id == 0 ? LEVEL_CLUSTER : name)) {
             set_version(&levels->known[i], &level);
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_levels(struct console *console, const struct replica_status *status,
@@ -146,14 +145,9 @@ static enum err on_node(void *data, const struct state_record *record, struct er
     struct object_key key;
     struct bytes version;
     struct doc node;
-    enum err err = object_key_decode(record->key, &key);
 
-    if (err == ERR_OK) {
-        err = doc_msgpack_decode(record->body, &arena, &node, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(record->key, &key));
+    TRY(doc_msgpack_decode(record->body, &arena, &node, error));
     version = agent_version(&node);
     version = version.size > 0 ? version : bytes_of_string("unknown");
     if (report->is_json) {
@@ -181,14 +175,10 @@ static enum err show_cluster(struct console *console, bool is_json, struct error
     struct report report = {.is_json = is_json, .table = &table};
     struct status_record record;
     struct levels levels;
-    enum err err = console_query_status(console, &record, error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = read_levels(console, &record.replica, &levels, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_query_status(console, &record, error));
+    TRY(read_levels(console, &record.replica, &levels, error));
     err = print_servers(&record.replica, &levels, is_json);
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
@@ -197,9 +187,7 @@ static enum err show_cluster(struct console *console, bool is_json, struct error
     fputs(is_json ? "],\"nodes\":[" : "", stdout);
     err = read_all(console, "", "nodes", on_node, &report, error);
     fputs(is_json && err == ERR_OK ? "]}\n" : "", stdout);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     err = text_table_print(&table);
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", err_text(err));
 }

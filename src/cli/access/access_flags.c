@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/schema.h"
 #include "security/pki.h"
 #include "server/config/key_file.h"
@@ -122,7 +123,6 @@ static enum err load_proxy(struct env *env, const struct arguments *arguments, s
         .extra_prefix = bytes_of_string(arguments->proxy_extra_prefix.text)};
     size_t given = proxy.allowed_names.size + proxy.username.size + proxy.uid.size +
                    proxy.group.size + proxy.extra_prefix.size;
-    enum err err;
 
     if (proxy.ca_file == NULL && given == 0) {
         return ERR_OK;
@@ -132,10 +132,7 @@ static enum err load_proxy(struct env *env, const struct arguments *arguments, s
             "an authenticating proxy needs --requestheader-client-ca-file and "
             "--requestheader-username-headers");
     }
-    err = key_file_read(env, proxy.ca_file, &ca, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(key_file_read(env, proxy.ca_file, &ca, error));
     flags->proxy = proxy;
     flags->proxy_ca = text_format(arena, "%.*s", TEXT_OF(buffer_bytes(&ca)));
     return pki_has_certificate(flags->proxy_ca)
@@ -169,12 +166,9 @@ enum err access_flags_load(struct env *env, const struct arguments *arguments, s
         .mounts = arguments_list(&arguments->admission_control_config_mounts)};
     const char *version = arguments->tls_min_version;
     struct bytes *values = out_settings->values;
-    enum err err = tls_policy_parse(version != NULL && strcmp(version, "VersionTLS13") == 0,
-        bytes_of_string(arguments->tls_cipher_suites.text), &flags->tls, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(tls_policy_parse(version != NULL && strcmp(version, "VersionTLS13") == 0,
+        bytes_of_string(arguments->tls_cipher_suites.text), &flags->tls, error));
     if (file.mounts != NULL && (file.path == NULL || !are_mounts(bytes_of_string(file.mounts)))) {
         return error_set(error, ERR_INVALID,
             "--admission-control-config-mounts needs --admission-control-config-file, and absolute "
@@ -190,8 +184,8 @@ enum err access_flags_load(struct env *env, const struct arguments *arguments, s
     values[SETTING_LOAD_BALANCER_PORTS] =
         setting_of(arguments_list(&arguments->load_balancer_ports), "all");
     if (file.path != NULL) {
-        err = admission_config_load(
-            env, file, arena, &flags->webhook_credentials, out_settings, error);
+        TRY(admission_config_load(
+            env, file, arena, &flags->webhook_credentials, out_settings, error));
     }
-    return err == ERR_OK ? load_proxy(env, arguments, arena, flags, error) : err;
+    return load_proxy(env, arguments, arena, flags, error);
 }

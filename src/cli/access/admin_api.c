@@ -8,6 +8,7 @@
 #include "api/http/url.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_tls.h"
 #include "cli/console.h"
 #include "cli/output/shown_print.h"
@@ -70,11 +71,9 @@ enum err admin_api_request(struct env *env, struct api_client *client, struct ap
 {
     struct api_outcome outcome;
     struct bytes message;
-    enum err err = blocking_call_send(env, client, ask, arena, &outcome, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(blocking_call_send(env, client, ask, arena, &outcome, error));
     message = GET_TEXT(outcome.doc, Status.message);
     if (outcome.result != ERR_OK && message.size >= ERROR_TEXT_MAX) {
         shown_text_print(stderr, message, true);
@@ -124,17 +123,11 @@ static enum err create_client(struct connection *connection, const char *dir, st
         .agent = "reckon/" RECKON_VERSION,
         .addresses = addresses,
         .addresses_count = 1};
-    enum err err = admin_api_address(console->env, dir, &address, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admin_api_address(console->env, dir, &address, error));
     snprintf(text, sizeof text, "%.*s", TEXT_OF(buffer_bytes(&address)));
-    err = admin_tls_create_from(buffer_bytes(&console->authority),
-        buffer_bytes(&console->certificate), buffer_bytes(&console->key), &connection->tls, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admin_tls_create_from(buffer_bytes(&console->authority),
+        buffer_bytes(&console->certificate), buffer_bytes(&console->key), &connection->tls, error));
     options.tls = connection->tls;
     return api_client_create(&options, &connection->client);
 }
@@ -145,18 +138,14 @@ static enum err connect_to(struct connection *connection, const char *dir, struc
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc version;
-    enum err err;
 
     connection->arguments.data = dir;
-    err = console_open(&connection->console, &connection->arguments, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_open(&connection->console, &connection->arguments, error));
     if (!admin_api_is_running(dir)) {
         return error_set(error, ERR_UNAVAILABLE, "no server is running on %s: start it first", dir);
     }
-    err = create_client(connection, dir, error);
-    return err == ERR_OK ? get(connection, "/version", &arena, &version, error) : err;
+    TRY(create_client(connection, dir, error));
+    return get(connection, "/version", &arena, &version, error);
 }
 
 enum err admin_api_call(const char *dir, const char *path, struct bytes body, struct arena *arena,
@@ -165,13 +154,13 @@ enum err admin_api_call(const char *dir, const char *path, struct bytes body, st
     AUTO(disconnect) struct connection connection = {0};
     struct api_ask ask = {.method = "GET", .target = path, .timeout_ms = RESPONSE_MS};
     const struct doc raw = doc_binary(body);
-    enum err err = connect_to(&connection, dir, error);
 
+    TRY(connect_to(&connection, dir, error));
     if (body.size > 0) {
         ask.method = "POST";
         ask.body = &raw;
     }
-    return err == ERR_OK ? request(&connection, ask, arena, out_response, error) : err;
+    return request(&connection, ask, arena, out_response, error);
 }
 
 enum err admin_api_delete(const char *dir, const char *path, struct error *error)
@@ -180,9 +169,9 @@ enum err admin_api_delete(const char *dir, const char *path, struct error *error
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     const struct api_ask ask = {.method = "DELETE", .target = path, .timeout_ms = RESPONSE_MS};
     struct doc response;
-    enum err err = connect_to(&connection, dir, error);
 
-    return err == ERR_OK ? request(&connection, ask, &arena, &response, error) : err;
+    TRY(connect_to(&connection, dir, error));
+    return request(&connection, ask, &arena, &response, error);
 }
 
 struct pause {
@@ -202,11 +191,8 @@ enum err admin_api_pause(struct env *env, uint64_t delay_ms)
 {
     AUTO(env_timer_destroy) struct env_timer *timer = NULL;
     struct pause wait = {.env = env, .err = ERR_CANCELED};
-    enum err err = env_timer_create(env, on_paused, &wait, &timer);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(env, on_paused, &wait, &timer));
     env_timer_start(timer, delay_ms, 0);
     env_posix_run(env);
     return wait.err;

@@ -8,6 +8,7 @@
 #include "api/client/blocking_call.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/remote/remote.h"
 #include "schema/history/history_field.h"
 #include "schema/tree.h"
@@ -61,15 +62,9 @@ static enum err find_address(struct console *console, const char *path, struct e
     const struct api_ask ask = {
         .method = "GET", .target = "/record/server", .timeout_ms = (uint32_t)console->timeout_ms};
     struct api_outcome outcome;
-    enum err err = remote_create(&options, &remote, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = blocking_call_send(console->env, remote_client(remote), ask, &arena, &outcome, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(remote_create(&options, &remote, error));
+    TRY(blocking_call_send(console->env, remote_client(remote), ask, &arena, &outcome, error));
     if (!copy(&console->addresses, GET_TEXT(outcome.doc, ServerAddress.address)) ||
         !copy(&console->addresses, bytes_of("", 1))) {
         return error_set(error, outcome.code == 0 ? ERR_TIMEOUT : ERR_REFUSED,
@@ -87,13 +82,9 @@ enum err admin_login_load(struct console *console, struct error *error)
     struct client_config config;
     struct pki_identity identity;
     char path[PATH_MAX];
-    enum err err;
 
     find_path(console->arguments, path);
-    err = client_config_load(console->env, path, &options, &arena, &config, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(client_config_load(console->env, path, &options, &arena, &config, error));
     if (pki_identity_read(config.certificate.data, &identity, NULL) != ERR_OK ||
         identity.role != PKI_ROLE_ADMIN || identity.cluster_id[0] == '\0' ||
         !copy(&console->certificate, config.certificate.data) ||

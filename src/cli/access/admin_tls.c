@@ -2,6 +2,7 @@
 #include "cli/access/admin_tls.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "security/pki.h"
 #include "server/data_dir.h"
 
@@ -27,19 +28,10 @@ enum err admin_tls_create(
     AUTO(buffer_deinit) struct buffer ca = {.size_max = FILE_MAX};
     AUTO(buffer_deinit) struct buffer certificate = {.size_max = FILE_MAX};
     AUTO(pki_secret_deinit) struct buffer key = {.size_max = FILE_MAX};
-    enum err err = data_dir_read(env, server_dir, DATA_FILE_AUTHORITY_CERTIFICATE, &ca, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = data_dir_read(env, server_dir, DATA_FILE_ADMIN_CERTIFICATE, &certificate, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = data_dir_read(env, server_dir, DATA_FILE_ADMIN_KEY, &key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read(env, server_dir, DATA_FILE_AUTHORITY_CERTIFICATE, &ca, error));
+    TRY(data_dir_read(env, server_dir, DATA_FILE_ADMIN_CERTIFICATE, &certificate, error));
+    TRY(data_dir_read(env, server_dir, DATA_FILE_ADMIN_KEY, &key, error));
     return admin_tls_create_from(
         buffer_bytes(&ca), buffer_bytes(&certificate), buffer_bytes(&key), out_tls, error);
 }

@@ -26,7 +26,9 @@ enum exit_code admission_command_finish(struct admission_command *command, const
 {
     enum err err = command->tree.err;
 
-    err = err == ERR_OK ? text_table_print(&command->table) : err;
+    if (err == ERR_OK) {
+        err = text_table_print(&command->table);
+    }
     if (err != ERR_OK && err != ERR_REFUSED) { /* On ERR_REFUSED the error is already printed. */
         (void)fprintf(stderr, "reckon %s: ", words);
         shown_text_print(stderr,
@@ -45,9 +47,11 @@ struct doc admission_command_call(
 {
     AUTO(buffer_deinit) struct buffer json = {.size_max = DOC_SIZE_MAX};
     struct doc answer = doc_null();
-    enum err err =
-        command->tree.err == ERR_OK && path.size == 0 ? ERR_NO_MEMORY : command->tree.err;
+    enum err err = command->tree.err;
 
+    if (err == ERR_OK && path.size == 0) {
+        err = ERR_NO_MEMORY;
+    }
     if (err == ERR_OK && body != NULL) {
         err = doc_json_encode(body, DOC_JSON_COMPACT, &json);
     }

@@ -9,6 +9,7 @@
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/apply/apply_input.h"
 #include "cli/apply/apply_markdown.h"
@@ -90,10 +91,9 @@ static enum err send_request(struct command *command, const char *path, struct d
             "compression",
             BATCH_TEXT_MAX >> 20, EXCHANGE_BODY_MAX >> 20);
     }
-    return err == ERR_OK ? kubectl_call_raw(&command->call, path,
-                               buffer_bytes(packed.size > 0 ? &packed : &text), &command->arena,
-                               out_answer, &command->error)
-                         : err;
+    TRY(err);
+    return kubectl_call_raw(&command->call, path, buffer_bytes(packed.size > 0 ? &packed : &text),
+        &command->arena, out_answer, &command->error);
 }
 
 /* -- The request ------------------------------------------------------------------------------- */
@@ -158,7 +158,6 @@ static enum err read_flags(struct command *command)
 {
     const struct arguments *arguments = command->arguments;
     struct tree *tree = &command->tree;
-    enum err err = ERR_OK;
 
     if ((arguments_list(&arguments->files) != NULL) == (arguments->kustomize != NULL)) {
         return error_set(&command->error, ERR_INVALID, "either -f or -k is required");
@@ -192,15 +191,15 @@ static enum err read_flags(struct command *command)
             tree, &command->request, ApplyRequest.fieldManager, doc_text(arguments->field_manager));
     }
     if (arguments->rollback_on_failure) {
-        err = add_duration(command, "--timeout",
+        TRY(add_duration(command, "--timeout",
             arguments->health_timeout != NULL ? arguments->health_timeout : "5m",
-            FIELD(ApplyRequest.healthyWithinSeconds));
+            FIELD(ApplyRequest.healthyWithinSeconds)));
     }
-    if (err == ERR_OK && arguments->confirm_within != NULL) {
-        err = add_duration(command, "--confirm-within", arguments->confirm_within,
-            FIELD(ApplyRequest.confirmWithinSeconds));
+    if (arguments->confirm_within != NULL) {
+        TRY(add_duration(command, "--confirm-within", arguments->confirm_within,
+            FIELD(ApplyRequest.confirmWithinSeconds)));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_input(struct command *command)
@@ -212,7 +211,8 @@ static enum err read_input(struct command *command)
 
     apply_input_init(&command->input, &command->tree, command->env);
     command->input.is_recursive = arguments->recursive;
-    if (err == ERR_OK && arguments->kustomize != NULL) {
+    TRY(err);
+    if (arguments->kustomize != NULL) {
         err = kubectl_call_kustomize(arguments->kustomize, &built, &command->error);
         apply_input_add_text(&command->input, arguments->kustomize, buffer_bytes(&built));
     }
@@ -248,16 +248,15 @@ static enum err add_documents(struct command *command)
 static enum err report_errors(struct command *command)
 {
     struct doc ignored;
-    enum err err = ERR_OK;
 
     print_lines("reckon apply: ", &command->input.errors);
     if (command->input.objects.count > 0 && !command->input.is_full && !command->is_markdown) {
         SET_FIELD(&command->tree, &command->request, ApplyRequest.dryRun, doc_bool(true));
         (void)doc_object_remove(&command->request, KEY_BYTES(ApplyRequest.applySet));
-        err = add_documents(command);
-        err = err == ERR_OK ? send_request(command, "/record/apply", &ignored) : err;
+        TRY(add_documents(command));
+        TRY(send_request(command, "/record/apply", &ignored));
     }
-    return err != ERR_OK ? err : error_set(&command->error, ERR_INVALID, "nothing was changed");
+    return error_set(&command->error, ERR_INVALID, "nothing was changed");
 }
 
 /* -- The outcome ------------------------------------------------------------------------------- */
@@ -379,7 +378,6 @@ static enum err follow(struct command *command, struct doc *answer)
 {
     const struct arguments *arguments = command->arguments;
     struct doc *deadline = tree_member(answer, KEY_OF(ApplyResult.deadline));
-    enum err err;
 
     if (deadline != NULL && !command->is_json && arguments->confirm_within != NULL) {
         print_confirmation(command, deadline);
@@ -395,8 +393,8 @@ static enum err follow(struct command *command, struct doc *answer)
             TEXT_OF(GET_TEXT(deadline, RollbackDeadline.spec.healthyBy)));
     }
     (void)fflush(stdout);
-    err = await_health(command, deadline);
-    return err == ERR_OK ? print_outcome(deadline, command->is_json) : err;
+    TRY(await_health(command, deadline));
+    return print_outcome(deadline, command->is_json);
 }
 
 /* kubectl prints the refusal itself, so test for "range", which is as new as "reason". */
@@ -419,19 +417,14 @@ static enum err apply(struct command *command)
     enum err err = read_input(command);
 
     print_lines("Warning: ", &command->input.warnings);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (command->input.errors.count > 0) {
         return report_errors(command);
     }
     if (command->input.objects.count == 0) {
         return error_set(&command->error, ERR_INVALID, "the input has no objects");
     }
-    err = add_documents(command);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(add_documents(command));
     err = send_request(command, "/record/apply", &answer);
     if (err != ERR_OK && err != ERR_UNAVAILABLE && arguments->reason != NULL &&
         is_too_old_for_reason(command)) {
@@ -439,11 +432,9 @@ static enum err apply(struct command *command)
         return error_set(&command->error, ERR_UNSUPPORTED,
             "nothing was changed: the server is too old for --reason, which needs version 0.8.0");
     }
-    if (err == ERR_OK && arguments->check_images && !HAS(&answer, ApplyResult.errors)) {
-        err = image_check_run(command->env, &command->tree, &answer, &command->error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(err);
+    if (arguments->check_images && !HAS(&answer, ApplyResult.errors)) {
+        TRY(image_check_run(command->env, &command->tree, &answer, &command->error));
     }
     command->answer = answer;
     if (HAS(&answer, ApplyResult.errors)) {
@@ -463,9 +454,10 @@ static enum err apply(struct command *command)
     if (command->is_json) {
         plan_print_json(&answer);
     }
-    return err == ERR_OK && (arguments->fail_on_breakage || arguments->fail_on_uncertain)
+    TRY(err);
+    return arguments->fail_on_breakage || arguments->fail_on_uncertain
                ? plan_print_check_breakage(&answer, arguments->fail_on_uncertain, &command->error)
-               : err;
+               : ERR_OK;
 }
 
 /* A check that has failed prints a comment too, so that it replaces that of an earlier commit. */
@@ -486,7 +478,8 @@ static enum err print_markdown(struct command *command, enum err outcome)
     err = apply_markdown_write(
         &command->answer, bytes_of_string(release != NULL ? release : ""), &text);
     (void)printf("%.*s", TEXT_OF(buffer_bytes(&text)));
-    return outcome != ERR_OK ? outcome : err;
+    TRY(outcome);
+    return err;
 }
 
 enum exit_code run_apply(const struct arguments *arguments)
@@ -496,8 +489,12 @@ enum exit_code run_apply(const struct arguments *arguments)
 
     begin(&command, arguments);
     err = read_flags(&command);
-    err = err == ERR_OK ? read_format(&command) : err;
-    err = err == ERR_OK ? read_release(&command) : err;
+    if (err == ERR_OK) {
+        err = read_format(&command);
+    }
+    if (err == ERR_OK) {
+        err = read_release(&command);
+    }
     if (err != ERR_OK) {
         (void)finish(&command, "apply", err);
         return EXIT_CODE_USAGE;

@@ -8,6 +8,7 @@
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "server/audit/audit_file.h"
 #include "server/audit/audit_webhook.h"
 #include "server/config/service_sandbox.h"
@@ -58,11 +59,9 @@ static enum err load_policy(struct audit_flags *flags, struct env *env,
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = AUDIT_POLICY_SIZE_MAX};
     struct audit_policy *policy = &flags->settings.policy;
-    enum err err = data_dir_read_path(env, arguments->audit_policy_file, &text, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read_path(env, arguments->audit_policy_file, &text, error));
     err = audit_policy_decode(buffer_bytes(&text), &flags->arena, policy, error);
     if (err != ERR_OK) {
         error_prefix(error, "%s", arguments->audit_policy_file);

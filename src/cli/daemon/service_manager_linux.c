@@ -10,6 +10,7 @@
 
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 void service_manager_tell(const char *message)
 {
@@ -48,14 +49,11 @@ enum err service_manager_start_watchdog(struct env *env, struct env_timer **out_
     enum { MESSAGES_PER_TIMEOUT = 4 };
     const char *text = getenv("WATCHDOG_USEC");
     uint64_t timeout_us;
-    enum err err;
 
     if (text == NULL || !text_read_uint(bytes_of_string(text), &timeout_us)) {
         return ERR_OK;
     }
-    err = env_timer_create(env, on_watchdog_due, NULL, out_timer);
-    if (err == ERR_OK) {
-        env_timer_start(*out_timer, 0, timeout_us / 1000 / MESSAGES_PER_TIMEOUT);
-    }
-    return err;
+    TRY(env_timer_create(env, on_watchdog_due, NULL, out_timer));
+    env_timer_start(*out_timer, 0, timeout_us / 1000 / MESSAGES_PER_TIMEOUT);
+    return ERR_OK;
 }

@@ -8,6 +8,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "cli/history/fork/console_fork.h"
 #include "cli/identity/ca_dependents.h"
@@ -171,18 +172,16 @@ static enum err on_node(void *data, const struct state_record *record, struct er
     struct check *check = data;
     struct object_key key;
     struct doc node;
-    enum err err = object_key_decode(record->key, &key);
 
-    if (err == ERR_OK) {
-        err = doc_msgpack_decode(record->body, &arena, &node, error);
-    }
-    if (err == ERR_OK && !condition_is_true(&node, "Ready") &&
+    TRY(object_key_decode(record->key, &key));
+    TRY(doc_msgpack_decode(record->body, &arena, &node, error));
+    if (!condition_is_true(&node, "Ready") &&
         (check->rotation.phase != CA_ROTATION_ALONE ||
             bytes_compare(GET_TEXT(condition_find(&node, "Ready"), NodeCondition.lastHeartbeatTime),
                 check->step_time) <= 0)) {
         add_name(&check->nodes, &key);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err check_nodes(struct check *check, struct error *error)
@@ -235,12 +234,10 @@ static enum err on_bundle(void *data, const struct state_record *record, struct 
     struct check *check = data;
     struct bytes body = record->body;
     struct doc map;
-    enum err err = keep(check, &body, &map, error);
 
-    if (err == ERR_OK) {
-        check->bundle = tree_text(GET(&map, ConfigMap.data), "ca.crt");
-    }
-    return err;
+    TRY(keep(check, &body, &map, error));
+    check->bundle = tree_text(GET(&map, ConfigMap.data), "ca.crt");
+    return ERR_OK;
 }
 
 static enum err on_rotation(void *data, const struct state_record *record, struct error *error)
@@ -248,11 +245,8 @@ static enum err on_rotation(void *data, const struct state_record *record, struc
     struct check *check = data;
     struct bytes body = record->body;
     struct doc object;
-    enum err err = keep(check, &body, &object, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(keep(check, &body, &object, error));
     check->has_rotation = true;
     check->step_time = GET_TEXT(&object, Authority.metadata.creationTimestamp);
     return ca_rotation_decode(body, &check->arena, &check->rotation);
@@ -261,11 +255,8 @@ static enum err on_rotation(void *data, const struct state_record *record, struc
 static enum err check_dependents(struct check *check, struct error *error)
 {
     uint64_t incarnation = 0;
-    enum err err = restore_review_incarnation(check->console, &incarnation, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(restore_review_incarnation(check->console, &incarnation, error));
     if (check->has_rotation && incarnation != 0 &&
         !ca_rotation_is_in(check->rotation.certificate, check->bundle)) {
         warn(check, "reckon object delete reckon.dev/authorities//next",
@@ -276,8 +267,8 @@ static enum err check_dependents(struct check *check, struct error *error)
     if (!check->has_rotation) {
         return incarnation != 0 ? check_pods(check, check->bundle, error) : ERR_OK;
     }
-    err = check_pods(check, check->rotation.certificate, error);
-    return err == ERR_OK ? check_nodes(check, error) : err;
+    TRY(check_pods(check, check->rotation.certificate, error));
+    return check_nodes(check, error);
 }
 
 static enum err run(struct check *check, struct error *error)
@@ -285,20 +276,20 @@ static enum err run(struct check *check, struct error *error)
     struct state_query query = {.kind = STATE_QUERY_GET,
         .key = object_key_of("", "configmaps", "kube-system", "kube-root-ca.crt")};
     char fork[CONSOLE_FORK_TEXT_MAX];
-    enum err err = console_query_read(check->console, &query, on_bundle, check, error);
 
-    if (err != ERR_OK || check->bundle.size == 0) {
-        return err;
+    TRY(console_query_read(check->console, &query, on_bundle, check, error));
+    if (check->bundle.size == 0) {
+        return ERR_OK;
     }
     check_ca(check);
     check_kubeconfig(check);
-    err = console_fork_read(check->console, fork, error);
-    if (err != ERR_OK || fork[0] != '\0') {
-        return err; /* A fork's pods do not run. */
+    TRY(console_fork_read(check->console, fork, error));
+    if (fork[0] != '\0') {
+        return ERR_OK; /* A fork's pods do not run. */
     }
     query.key = ca_rotation_key();
-    err = console_query_read(check->console, &query, on_rotation, check, error);
-    return err == ERR_OK ? check_dependents(check, error) : err;
+    TRY(console_query_read(check->console, &query, on_rotation, check, error));
+    return check_dependents(check, error);
 }
 
 void credential_check_run(struct console *console, doctor_finding_fn on_finding, void *data)

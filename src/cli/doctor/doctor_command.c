@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
 #include "cli/doctor/confinement_check.h"
@@ -276,12 +277,10 @@ static enum err check_level(struct console *console, struct report *report, stru
         .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER)};
     struct doctor_finding finding = {
         .name = "level", .text = "all servers support the newest cluster level"};
-    enum err err = console_query_read(console, &query, on_cluster_level, &finding, error);
 
-    if (err == ERR_OK) {
-        print_finding(report, &finding);
-    }
-    return err;
+    TRY(console_query_read(console, &query, on_cluster_level, &finding, error));
+    print_finding(report, &finding);
+    return ERR_OK;
 }
 
 struct nodes {
@@ -302,14 +301,9 @@ static enum err on_node(void *data, const struct state_record *record, struct er
     struct object_key key;
     const struct doc *unavailable;
     struct doc node;
-    enum err err = object_key_decode(record->key, &key);
 
-    if (err == ERR_OK) {
-        err = doc_msgpack_decode(record->body, &arena, &node, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(record->key, &key));
+    TRY(doc_msgpack_decode(record->body, &arena, &node, error));
     nodes->count++;
     confinement_check_add(&nodes->confinement, key.name, &node);
     nodes->addressed_count += GET_COUNT(&node, Node.status.addresses) > 0;
@@ -383,11 +377,8 @@ static enum err check_nodes(struct console *console, struct report *report, stru
         .kind = STATE_QUERY_LIST, .key = object_key_of("", "nodes", "", ""), .limit = PAGE};
     struct doctor_finding finding = {.name = "nodes"};
     struct nodes nodes = {0};
-    enum err err = console_query_read(console, &query, on_node, &nodes, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_query_read(console, &query, on_node, &nodes, error));
     snprintf(
         finding.text, sizeof finding.text, "%u of %u nodes are ready", nodes.ready, nodes.count);
     if (nodes.count == 0) {
@@ -414,26 +405,21 @@ static enum err check_fork(struct console *console, struct report *report, struc
 {
     struct doctor_finding finding = {.name = "fork"};
     char words[CONSOLE_FORK_TEXT_MAX];
-    enum err err = console_fork_read(console, words, error);
 
-    if (err == ERR_OK && words[0] != '\0') {
+    TRY(console_fork_read(console, words, error));
+    if (words[0] != '\0') {
         snprintf(finding.text, sizeof finding.text, "this is %s", words);
         print_finding(report, &finding);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err check_cluster(struct console *console, struct report *report, struct error *error)
 {
     struct status_record record;
-    enum err err = console_status(console, &record, error);
 
-    if (err == ERR_OK) {
-        err = check_fork(console, report, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_status(console, &record, error));
+    TRY(check_fork(console, report, error));
     check_members(&record.replica, report);
     check_health(&record.replica, report);
     check_store(&record, report);
@@ -443,17 +429,12 @@ static enum err check_cluster(struct console *console, struct report *report, st
     check_backup(console, &record, report);
     check_certificates(console, report);
     credential_check_run(console, print_finding, report);
-    err = check_level(console, report, error);
-    if (err == ERR_OK) {
-        err = rbac_check_cluster(console, print_finding, report, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_level(console, report, error));
+    TRY(rbac_check_cluster(console, print_finding, report, error));
     controller_check_run(console, &record, print_finding, report);
     write_conflicts_check(console, print_finding, report);
-    err = check_nodes(console, report, error);
-    return err == ERR_OK ? restore_review_check(console, print_finding, report, error) : err;
+    TRY(check_nodes(console, report, error));
+    return restore_review_check(console, print_finding, report, error);
 }
 
 /* Run the pod network checks if there is an agent directory at, in or next to `data`. */

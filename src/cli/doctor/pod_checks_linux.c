@@ -19,6 +19,7 @@
 #include "base/env_posix.h"
 #include "base/env_posix_user.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/node/api_servers.h"
 #include "cli/node/node_login.h"
@@ -80,19 +81,10 @@ static enum err connect_api(struct checks *checks, struct error *error)
 {
     AUTO(api_servers_destroy) struct api_servers *servers = NULL;
     struct api_client_options options = {.agent = "reckon/" RECKON_VERSION};
-    enum err err = env_posix_create(&checks->env);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = node_login_init(&checks->login, checks->env, checks->dir, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = api_servers_create(checks->env, checks->dir, &servers, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_posix_create(&checks->env));
+    TRY(node_login_init(&checks->login, checks->env, checks->dir, error));
+    TRY(api_servers_create(checks->env, checks->dir, &servers, error));
     options.env = checks->env;
     options.tls = checks->login.tls;
     options.addresses = api_servers_list(servers)->items;
@@ -173,17 +165,9 @@ static enum err find_source(struct checks *checks, struct error *error)
         get(checks, "/apis/networking.k8s.io/v1/networkpolicies", &checks->policies, error);
 
     snprintf(path, sizeof path, "%s,spec.nodeName%%3D%s", RUNNING_PODS, checks->login.node);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = get(checks, path, &checks->local_pods, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = get(checks, "/apis/discovery.k8s.io/v1/endpointslices?limit=500", &checks->slices, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(get(checks, path, &checks->local_pods, error));
+    TRY(get(checks, "/apis/discovery.k8s.io/v1/endpointslices?limit=500", &checks->slices, error));
     items = GET(&checks->local_pods, ObjectList.items);
     for (uint32_t i = 0; i < tree_count(items) && checks->source == NULL; i++) {
         const struct doc *pod = &items->elements[i];
@@ -398,12 +382,9 @@ static enum err check_api(
 {
     struct pod_dial_target target = {0};
     struct doc service;
-    enum err err = get_service(
-        checks, bytes_of_string("default"), bytes_of_string("kubernetes"), &service, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(get_service(
+        checks, bytes_of_string("default"), bytes_of_string("kubernetes"), &service, error));
     if (!find_frontend(&service, bytes_of_string("https"), &target)) {
         return error_set(error, ERR_INVALID, "the Service default/kubernetes has no port https");
     }
@@ -423,9 +404,7 @@ static enum err resolve(const struct checks *checks, const struct pod_dial_targe
     enum err err = pod_dial_address(checks->netns, server, &socket, error);
 
     env_random(checks->env, &ask.id, sizeof ask.id);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (dns_message_write_query(&ask, &query) != ERR_OK ||
         send(socket, query.base, query.size, 0) < 0) {
         return error_set(error, ERR_IO, "cannot send the query");
@@ -451,12 +430,10 @@ static enum err check_dns(
     char name[DNS_TEXT_MAX];
     struct error failure = {0};
     struct doc service;
-    enum err err = get_service(
-        checks, bytes_of_string("kube-system"), bytes_of_string("kube-dns"), &service, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(get_service(
+        checks, bytes_of_string("kube-system"), bytes_of_string("kube-dns"), &service, error));
     if (!ip_read(GET_TEXT(&service, Service.spec.clusterIP), &server.ip)) {
         return error_set(error, ERR_INVALID, "the Service kube-system/kube-dns has no ClusterIP");
     }

@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "writer/rbac/rbac_limits.h"
 #include "writer/rbac/rbac_selection.h"
@@ -108,9 +109,12 @@ static enum err compile(struct rbac_selection *selection, const struct view *vie
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = RBAC_SELECTION_MEMORY_MAX};
     AUTO(rbac_destroy) struct rbac *rbac = rbac_create();
-    enum err err = rbac == NULL ? ERR_NO_MEMORY : rbac_selection_init(selection, view, budget);
 
-    return err == ERR_OK ? rbac_selection_compile(selection, &arena, rbac) : err;
+    if (rbac == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    TRY(rbac_selection_init(selection, view, budget));
+    return rbac_selection_compile(selection, &arena, rbac);
 }
 
 void rbac_check_objects(
@@ -172,11 +176,8 @@ enum err rbac_check_cluster(
         const struct state_query query = {.kind = STATE_QUERY_LIST,
             .key = object_key_of(RBAC_USAGE_GROUP, resources[i], "", ""),
             .limit = STATE_QUERY_LIST_MAX};
-        enum err err = console_query_read(console, &query, on_record, &objects, error);
 
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(console_query_read(console, &query, on_record, &objects, error));
     }
     rbac_check_objects(&objects, RBAC_SELECTION_BUDGET, on_finding, data);
     return ERR_OK;

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/map.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/history/log/console_log.h"
 #include "history/replay/entries/command_body.h"
 #include "state/delta.h"
@@ -83,11 +84,9 @@ static enum err add_members(
     struct scan *scan, struct bytes parent, struct bytes map, bool is_delta, int depth)
 {
     struct pack_reader reader;
-    enum err err = ERR_OK;
 
     pack_reader_init(&reader, map);
-    for (uint32_t left = pack_read_map(&reader, DELTA_EDITS_MAX); left > 0 && err == ERR_OK;
-         left--) {
+    for (uint32_t left = pack_read_map(&reader, DELTA_EDITS_MAX); left > 0; left--) {
         struct bytes name = pack_read_str(&reader, reader.size);
         struct bytes value = pack_read_value(&reader);
         struct bytes path = text_format(scan->arena, "%.*s.%.*s", TEXT_OF(parent), TEXT_OF(name));
@@ -97,13 +96,13 @@ static enum err add_members(
             value = bytes_of(value.base + 2, value.size - 2);
         }
         if (depth < DELTA_DEPTH_MAX && is_map(value)) {
-            err = add_members(scan, path, value, is_nested, depth + 1);
+            TRY(add_members(scan, path, value, is_nested, depth + 1));
         }
-        if (err == ERR_OK && !is_nested && !text_is(path, ".metadata.managedFields")) {
-            err = add_edit(scan, path, value);
+        if (!is_nested && !text_is(path, ".metadata.managedFields")) {
+            TRY(add_edit(scan, path, value));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The log has an update as a delta or as the whole object. */
@@ -113,7 +112,6 @@ static enum err add_update(struct scan *scan, const struct operation *operation)
     AUTO(buffer_deinit) struct buffer derived = {.size_max = COMMAND_SIZE_MAX};
     struct buffer *body = map_get(scan->bodies, scan->object);
     struct bytes delta = operation->payload, after = operation->payload;
-    enum err err;
 
     if (body == NULL) {
         body = arena_alloc(scan->arena, sizeof *body);
@@ -130,8 +128,8 @@ static enum err add_update(struct scan *scan, const struct operation *operation)
     }
     *(operation->kind == OPERATION_DELTA ? &after : &delta) = buffer_bytes(&derived);
     buffer_clear(body);
-    err = buffer_append(body, after.base, after.size);
-    return err == ERR_OK ? add_members(scan, bytes_of_string(""), delta, true, 0) : err;
+    TRY(buffer_append(body, after.base, after.size));
+    return add_members(scan, bytes_of_string(""), delta, true, 0);
 }
 
 static void free_bodies(struct map *bodies)
@@ -166,7 +164,6 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     struct entry_header header;
     struct command_reader reader;
     struct operation operation;
-    enum err err = ERR_OK;
 
     if (entry->entry.type != ENTRY_COMMAND ||
         entry_header_decode(entry->entry.header, &header) != ERR_OK ||
@@ -176,7 +173,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     scan->writer = name_writer(scan->arena, &header);
     command_body_open_entry(&body, header.kind, entry);
     command_body_read(&body, &reader);
-    while (err == ERR_OK && command_reader_next(&reader, &operation)) {
+    while (command_reader_next(&reader, &operation)) {
         const struct object_key *key = &operation.key;
 
         if (operation.kind == OPERATION_DELTA ||
@@ -184,10 +181,10 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
             scan->object = text_format(scan->arena, "%.*s%s%.*s/%.*s%s%.*s", TEXT_OF(key->resource),
                 key->group.size > 0 ? "." : "", TEXT_OF(key->group), TEXT_OF(key->name),
                 key->namespace.size > 0 ? " -n " : "", TEXT_OF(key->namespace));
-            err = add_update(scan, &operation);
+            TRY(add_update(scan, &operation));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Describe the field with the most reversals, and forget its object. Returns false if there is

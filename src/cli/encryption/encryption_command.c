@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "cli/encryption/seal_query.h"
 #include "cli/output/text_table.h"
@@ -97,10 +98,10 @@ static enum err request_key(struct console *console, uint8_t id[SEAL_ID_SIZE], s
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
     }
-    err = console_query_find(console, &operation.key, &known, error);
+    TRY(console_query_find(console, &operation.key, &known, error));
     operation.uid = known.uid;
     operation.payload = buffer_bytes(&body);
-    return err == ERR_OK ? console_write(console, &operation, 1, &outcome, error) : err;
+    return console_write(console, &operation, 1, &outcome, error);
 }
 
 static void on_due(void *data)
@@ -132,15 +133,9 @@ static enum err wait_for_key(struct console *console, const uint8_t id[SEAL_ID_S
 
     for (;;) {
         const struct seal_query_key *newest;
-        enum err err = seal_query_keys(console, NULL, query, error);
 
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = seal_query_secrets(console, query, error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(seal_query_keys(console, NULL, query, error));
+        TRY(seal_query_secrets(console, query, error));
         newest = seal_query_newest(query);
         if (newest != NULL && memcmp(newest->id, id, SEAL_ID_SIZE) == 0) {
             uint64_t count = newest->secrets + newest->others;
@@ -161,10 +156,7 @@ static enum err wait_for_key(struct console *console, const uint8_t id[SEAL_ID_S
                 " objects are re-encrypted so far, see reckon encryption list",
                 done, query->secrets + query->others);
         }
-        err = pause_polling(console, error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(pause_polling(console, error));
     }
 }
 

@@ -5,6 +5,7 @@
 #include "base/doc_msgpack.h"
 #include "base/doc_walk.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -97,11 +98,8 @@ static enum err count_secret(void *data, const struct state_record *record, stru
     AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     struct seal_query *query = data;
     struct doc body;
-    enum err err = doc_msgpack_decode(record->body, &arena, &body, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_msgpack_decode(record->body, &arena, &body, error));
     query->secrets++;
     for (unsigned i = 0; i < query->count; i++) {
         if (query->keys[i].is_made && secret_is_sealed(&body, query->keys[i].id)) {
@@ -167,10 +165,10 @@ static enum err count_other(void *data, const struct state_record *record, struc
     struct object_key key;
     const uint8_t *id;
     struct doc body;
-    enum err err = doc_msgpack_decode(record->body, &arena, &body, error);
 
-    if (err != ERR_OK || object_key_decode(record->key, &key) != ERR_OK) {
-        return err;
+    TRY(doc_msgpack_decode(record->body, &arena, &body, error));
+    if (object_key_decode(record->key, &key) != ERR_OK) {
+        return ERR_OK;
     }
     id = key_id_of(&body);
     (void)doc_object_remove(&body, bytes_of_string("status")); /* Parts of it stay readable. */
@@ -194,22 +192,21 @@ enum err seal_query_secrets(struct console *console, struct seal_query *query, s
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     struct survey survey = {.query = query, .tree = {.arena = &arena}, .resources = doc_array()};
-    enum err err =
-        walk_all(console, SEAL_KEYS_GROUP, CLUSTER_CONFIG_RESOURCE, read_config, &survey, error);
 
-    if (err == ERR_OK && survey.resources.count > 0) {
-        err = walk_all(console, "apiextensions.k8s.io", "customresourcedefinitions", add_definition,
-            &survey, error);
+    TRY(walk_all(console, SEAL_KEYS_GROUP, CLUSTER_CONFIG_RESOURCE, read_config, &survey, error));
+    if (survey.resources.count > 0) {
+        TRY(walk_all(console, "apiextensions.k8s.io", "customresourcedefinitions", add_definition,
+            &survey, error));
     }
-    for (uint32_t i = 0; err == ERR_OK && i < survey.resources.count; i++) {
+    for (uint32_t i = 0; i < survey.resources.count; i++) {
         struct state_query list = {.kind = STATE_QUERY_LIST,
             .key.group = doc_bytes(&survey.resources.elements[i]),
             .limit = PAGE};
 
         (void)text_next(&list.key.group, '.', &list.key.resource);
-        err = console_query_read(console, &list, count_other, &survey, error);
+        TRY(console_query_read(console, &list, count_other, &survey, error));
     }
-    return err == ERR_OK ? walk_all(console, "", "secrets", count_secret, query, error) : err;
+    return walk_all(console, "", "secrets", count_secret, query, error);
 }
 
 /* -- Without a server -------------------------------------------------------------------------- */
@@ -240,21 +237,16 @@ enum err seal_query_view(const struct view *view, struct seal_query *out_query, 
     enum err err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
 
     *out_query = (struct seal_query){0};
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(err);
+    while ((object = view_list_next(&list)) != NULL) {
         const struct state_record record = {.key = object_key_encoded(object),
             .created_revision = object_created_revision(object),
             .body = object_body(object)};
 
-        err = add_key(&listing, &record, error);
+        TRY(add_key(&listing, &record, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = object_key_range_of(
-        bytes_of_string(""), bytes_of_string("secrets"), bytes_of(NULL, 0), &range);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_range_of(
+        bytes_of_string(""), bytes_of_string("secrets"), bytes_of(NULL, 0), &range));
     err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
     out_query->others = count_encrypted_others(view);
     out_query->secrets = err == ERR_OK ? list.left : 0;

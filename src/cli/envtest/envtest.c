@@ -7,6 +7,7 @@
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "schema/tree.h"
 #include "server/metrics_http.h"
@@ -38,7 +39,6 @@ static enum err run_etcd(
     const char *address = address_of(flags->listen_client_urls);
     struct doc health = doc_object();
     struct tree tree = {.arena = arena};
-    enum err err;
 
     if (address == NULL || flags->data_dir == NULL) {
         return error_set(error, ERR_INVALID,
@@ -49,12 +49,10 @@ static enum err run_etcd(
     if (tree.err != ERR_OK || env_posix_on_signal(env, SIGTERM, on_signal, env) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = metrics_http_create(env, address, on_health_asked, &health, &http, error);
-    if (err == ERR_OK) {
-        metrics_http_set_path(http, ENVTEST_HEALTH_PATH);
-        env_posix_run(env);
-    }
-    return err;
+    TRY(metrics_http_create(env, address, on_health_asked, &health, &http, error));
+    metrics_http_set_path(http, ENVTEST_HEALTH_PATH);
+    env_posix_run(env);
+    return ERR_OK;
 }
 
 static enum err run_apiserver(

@@ -10,6 +10,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/arguments.h"
 #include "cli/history/kubectl/kubectl_proxy.h"
 #include "schema/tree.h"
@@ -56,7 +57,8 @@ static enum err describe_cluster(const struct arguments *arguments, struct buffe
     if (cluster.server.size > 0) {
         tree_set(&tree, &session, "server", doc_string(cluster.server));
     }
-    return tree.err == ERR_OK ? doc_json_encode(&session, DOC_JSON_COMPACT, out) : tree.err;
+    TRY(tree.err);
+    return doc_json_encode(&session, DOC_JSON_COMPACT, out);
 }
 
 static void on_opened(void *data, int exit_code, int signal)
@@ -147,17 +149,11 @@ static enum err start_team(struct ui *ui)
         .client_id = arguments->oidc_client_id,
         .client_secret_file = arguments->oidc_client_secret_file,
         .scopes = arguments_list(&arguments->oidc_scopes)};
-    enum err err = ui_team_create(&options, &ui->team, &ui->error);
-    const struct ui_http_options http = {
-        .env = ui->env, .address = arguments->listen, .team = ui->team};
+    struct ui_http_options http;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = ui_http_create(&http, &ui->http, &ui->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(ui_team_create(&options, &ui->team, &ui->error));
+    http = (struct ui_http_options){.env = ui->env, .address = arguments->listen, .team = ui->team};
+    TRY(ui_http_create(&http, &ui->http, &ui->error));
     printf("Serving %s at %s\n", ui_team_origin(ui->team), ui_http_url(ui->http));
     fflush(stdout);
     return ERR_OK;
@@ -202,12 +198,10 @@ static enum err run(struct ui *ui)
     if (err != ERR_OK) {
         return error_set(&ui->error, err, "%s", err_text(err));
     }
-    err = arguments->public_url != NULL ? start_team(ui)
-                                        : kubectl_proxy_create(&options, &ui->proxy, &ui->error);
-    if (err == ERR_OK) {
-        env_posix_run(ui->env);
-    }
-    return err;
+    TRY(arguments->public_url != NULL ? start_team(ui)
+                                      : kubectl_proxy_create(&options, &ui->proxy, &ui->error));
+    env_posix_run(ui->env);
+    return ERR_OK;
 }
 
 enum exit_code run_browse(const struct arguments *arguments)

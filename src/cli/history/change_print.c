@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/shown_text.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/output/terminal_style_linux.h"
 #include "history/diff/field_hunks.h"
 #include "history/replay/authors/impersonation.h"
@@ -363,6 +364,7 @@ enum err change_print_all(struct change_print print, const struct doc *items, bo
     if (has_stat) {
         err = change_print_stat(&print, items, &text);
     }
+    TRY(err);
     for (uint32_t i = 0; err == ERR_OK && i < tree_count(items); i++) {
         err = buffer_append(&text, "\n", has_stat || i > 0 ? 1 : 0);
         if (err == ERR_OK) {

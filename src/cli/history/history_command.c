@@ -12,6 +12,7 @@
 #include "base/doc_yaml.h"
 #include "base/shown_text.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/incidents/incident_logs.h"
 #include "cli/history/kubectl/kubectl_call.h"
@@ -205,37 +206,19 @@ static enum err write_path(struct query_question *question, struct buffer *out)
 {
     const struct query_question_field *field = query_question_fields;
     const char *separator = "?";
-    enum err err = append(out, "/record/");
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = append(out, query_verb_name(question->verb));
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(append(out, "/record/"));
+    TRY(append(out, query_verb_name(question->verb)));
     for (; field->name != NULL; field++) {
         struct bytes text = *query_question_text(question, field);
 
         if (text.size == 0) {
             continue;
         }
-        err = append(out, separator);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = append(out, field->name);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = append(out, "=");
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = url_escape(text, out);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(append(out, separator));
+        TRY(append(out, field->name));
+        TRY(append(out, "="));
+        TRY(url_escape(text, out));
         separator = "&";
     }
     return buffer_append(out, "", 1);
@@ -268,11 +251,14 @@ static enum err keep_page(
                 doc_string(history_command_summary(&writing, item)));
             (void)doc_object_remove(&kept, KEY_BYTES(HistoryItem.fields));
         }
-        tree.err = tree.err == ERR_OK ? doc_copy(&kept, tree.arena, &kept) : tree.err;
+        if (tree.err == ERR_OK) {
+            tree.err = doc_copy(&kept, tree.arena, &kept);
+        }
         tree_append(&tree, items, kept);
     }
     query_run->is_shortened |= writing.is_shortened;
-    return tree.err != ERR_OK ? tree.err : writing.tree.err;
+    TRY(tree.err);
+    return writing.tree.err;
 }
 
 /* An older server ignores the parameters that it does not know. */
@@ -307,23 +293,12 @@ static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
     for (question->page = bytes_of_string("start"); question->page.size > 0;) {
         AUTO(arena_deinit) struct arena scratch = {.size_max = ARENA_MAX};
         struct doc page = doc_null();
-        enum err err = query_into(query_run, &scratch, &page);
 
-        if (err == ERR_OK) {
-            err = check_understood(query_run, &page);
-        }
-        if (err == ERR_OK) {
-            err = keep_page(query_run, &scratch, &page, &items);
-        }
-        if (err == ERR_OK) {
-            err = doc_object_set(&page, &scratch, KEY_BYTES(HistoryResult.items), doc_null());
-        }
-        if (err == ERR_OK) {
-            err = doc_copy(&page, tree.arena, out_answer);
-        }
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(query_into(query_run, &scratch, &page));
+        TRY(check_understood(query_run, &page));
+        TRY(keep_page(query_run, &scratch, &page, &items));
+        TRY(doc_object_set(&page, &scratch, KEY_BYTES(HistoryResult.items), doc_null()));
+        TRY(doc_copy(&page, tree.arena, out_answer));
         if (question->range.size > 0) { /* All pages must cover the same range. */
             question->to = text_format(
                 tree.arena, "%lld", (long long)GET_INT(out_answer, HistoryResult.range.to));
@@ -342,18 +317,12 @@ static enum err query_with_logs(struct query_run *query_run, struct doc *out_ans
 {
     struct tree tree = {.arena = &query_run->arena};
     struct doc logs;
-    enum err err = query_into(query_run, tree.arena, out_answer);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(query_into(query_run, tree.arena, out_answer));
     logs = incident_logs_read(query_run->call, &tree, out_answer);
     query_run->question.logs = incident_logs_encode(&logs, tree.arena);
     if (query_run->question.logs.size > 0) {
-        err = query_into(query_run, tree.arena, out_answer);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(query_into(query_run, tree.arena, out_answer));
     }
     incident_logs_attach(&tree, &logs, out_answer);
     return tree.err;
@@ -361,8 +330,6 @@ static enum err query_with_logs(struct query_run *query_run, struct doc *out_ans
 
 static enum err query_cluster(struct query_run *query_run, struct doc *out_answer)
 {
-    enum err err;
-
     if (query_run->question.verb == QUERY_INCIDENTS && query_run->call.data == NULL &&
         query_run->question.to.size == 0) {
         return query_with_logs(query_run, out_answer);
@@ -370,8 +337,8 @@ static enum err query_cluster(struct query_run *query_run, struct doc *out_answe
     if (query_run->question.verb == QUERY_HISTORY) {
         return query_pages(query_run, out_answer);
     }
-    err = query_into(query_run, &query_run->arena, out_answer);
-    return err == ERR_OK ? check_understood(query_run, out_answer) : err;
+    TRY(query_into(query_run, &query_run->arena, out_answer));
+    return check_understood(query_run, out_answer);
 }
 
 /* Extract the JSON patch from a diff. A patch does not name its target, so the diff must contain
@@ -397,45 +364,47 @@ static enum err find_patch(
 
 static enum err append_footer(const struct doc *footer, struct buffer *out)
 {
-    enum err err = footer->count > 0 ? append(out, "\n") : ERR_OK;
-
-    for (uint32_t i = 0; err == ERR_OK && i < footer->count; i++) {
-        err = shown_text_append(doc_key(&footer->members[i]), false, out);
-        err = err == ERR_OK ? append(out, "\n") : err;
+    if (footer->count > 0) {
+        TRY(append(out, "\n"));
     }
-    return err;
+    for (uint32_t i = 0; i < footer->count; i++) {
+        TRY(shown_text_append(doc_key(&footer->members[i]), false, out));
+        TRY(append(out, "\n"));
+    }
+    return ERR_OK;
 }
 
 static enum err write_result(struct query_run *query_run, const struct doc *answer,
     history_write_fn on_answered, struct buffer *out)
 {
     struct history_printer writing = {.arguments = query_run->arguments, .footer = doc_object()};
-    enum err err = ERR_OK;
+    enum err err;
 
     if (is_format(query_run->arguments, "json-patch")) {
-        err = find_patch(answer, &answer, &query_run->error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(find_patch(answer, &answer, &query_run->error));
     }
     if (is_format(query_run->arguments, "yaml")) {
         return doc_yaml_encode(answer, out);
     }
     if (query_run->arguments->output != NULL && !is_format(query_run->arguments, "csv")) {
-        err = doc_json_encode(answer, DOC_JSON_PRETTY, out);
-        return err == ERR_OK ? append(out, "\n") : err;
+        TRY(doc_json_encode(answer, DOC_JSON_PRETTY, out));
+        return append(out, "\n");
     }
     tree_init(&writing.tree, &query_run->arena);
     text_table_init(&writing.table);
     on_answered(&writing, answer);
-    err = writing.tree.err == ERR_OK ? text_table_print(&writing.table) : writing.tree.err;
+    err = writing.tree.err;
+    if (err == ERR_OK) {
+        err = text_table_print(&writing.table);
+    }
     text_table_deinit(&writing.table);
     if (writing.is_shortened || query_run->is_shortened) {
         (void)fflush(stdout);
         fprintf(stderr, "Some changes are summarized: %s prints them in full.\n",
             query_run->question.verb == QUERY_WHY ? "-o yaml" : "`reckon show REVISION`");
     }
-    return err == ERR_OK ? append_footer(&writing.footer, out) : err;
+    TRY(err);
+    return append_footer(&writing.footer, out);
 }
 
 /* A plan applies only to clusters that share this history. Record the UID of kube-system, which
@@ -444,13 +413,10 @@ static enum err add_cluster_id(struct query_run *query_run, struct doc *answer)
 {
     struct tree tree;
     struct doc namespace;
-    enum err err = kubectl_call_raw(&query_run->call, "/api/v1/namespaces/kube-system",
-        bytes_of(NULL, 0), &query_run->arena, &namespace, &query_run->error);
 
+    TRY(kubectl_call_raw(&query_run->call, "/api/v1/namespaces/kube-system", bytes_of(NULL, 0),
+        &query_run->arena, &namespace, &query_run->error));
     tree_init(&tree, &query_run->arena);
-    if (err != ERR_OK) {
-        return err;
-    }
     SET_FIELD(&tree, answer, DiffResult.cluster,
         doc_string(GET_TEXT(&namespace, Namespace.metadata.uid)));
     return tree.err;
@@ -475,22 +441,26 @@ static enum err query_readable(struct query_run *query_run, bool is_live, struct
 {
     struct tree tree = {.arena = &query_run->arena};
     struct doc narrow = doc_null();
-    enum err err = query_any(query_run, is_live, out_answer);
+    enum err err;
 
-    if (err != ERR_OK || query_run->question.revision.size == 0 ||
-        query_run->question.namespace.size > 0 || !GET_BOOL(out_answer, HistoryResult.restricted) ||
+    TRY(query_any(query_run, is_live, out_answer));
+    if (query_run->question.revision.size == 0 || query_run->question.namespace.size > 0 ||
+        !GET_BOOL(out_answer, HistoryResult.restricted) ||
         history_command_count_unlisted(out_answer) == 0) {
-        return err;
+        return ERR_OK;
     }
     err = set_namespace(query_run, false);
-    err = err == ERR_OK ? query_any(query_run, is_live, &narrow) : err;
+    if (err == ERR_OK) {
+        err = query_any(query_run, is_live, &narrow);
+    }
     query_run->question.namespace = bytes_of(NULL, 0);
     if (GET_COUNT(&narrow, HistoryResult.items) > GET_COUNT(out_answer, HistoryResult.items)) {
         SET_FIELD(&tree, out_answer, HistoryResult.items, *GET(&narrow, HistoryResult.items));
         SET_FIELD(&tree, out_answer, HistoryResult.complete,
             doc_bool(GET_BOOL(&narrow, HistoryResult.complete)));
     }
-    return err != ERR_OK ? err : tree.err;
+    TRY(err);
+    return tree.err;
 }
 
 static enum err run_query(
@@ -499,42 +469,30 @@ static enum err run_query(
     const char *dir = query_run->arguments->data;
     bool is_live = dir == NULL || admin_api_is_running(dir);
     struct doc answer = doc_null();
-    enum err err = query_readable(query_run, is_live, &answer);
 
-    if (err == ERR_OK && query_run->question.revision.size > 0 &&
-        GET_COUNT(&answer, HistoryResult.items) == 0) {
+    TRY(query_readable(query_run, is_live, &answer));
+    if (query_run->question.revision.size > 0 && GET_COUNT(&answer, HistoryResult.items) == 0) {
         query_run->question.all = bytes_of_string("true"); /* It may be a status update. */
-        err = query_readable(query_run, is_live, &answer);
+        TRY(query_readable(query_run, is_live, &answer));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_subject(&answer, &query_run->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_subject(&answer, &query_run->error));
     if (query_run->question.failing.size > 0 && !GET_BOOL(&answer, IncidentsResult.reported)) {
         return error_set(&query_run->error, ERR_NOT_FOUND,
             "--failing-since: the object did not exist then, you may not read it, or the server is "
             "too old");
     }
     if (is_live && is_format(query_run->arguments, "plan")) {
-        err = add_cluster_id(query_run, &answer);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(add_cluster_id(query_run, &answer));
     }
     pager_start(); /* Not earlier: kubectl may ask the user to log in. */
-    err = write_result(query_run, &answer, on_answered, out);
-    if (err == ERR_OK &&
-        (query_run->arguments->output == NULL || is_format(query_run->arguments, "csv"))) {
+    TRY(write_result(query_run, &answer, on_answered, out));
+    if (query_run->arguments->output == NULL || is_format(query_run->arguments, "csv")) {
         history_command_print_notes(&query_run->question, &answer);
     }
-    if (err == ERR_OK && query_run->question.revision.size > 0 &&
-        GET_COUNT(&answer, HistoryResult.items) == 0) {
+    if (query_run->question.revision.size > 0 && GET_COUNT(&answer, HistoryResult.items) == 0) {
         return error_set(&query_run->error, ERR_NOT_FOUND, "no change to show");
     }
-    return err;
+    return ERR_OK;
 }
 
 static bool is_diff_format(const struct arguments *arguments)
@@ -579,7 +537,9 @@ enum exit_code history_command_run(const struct arguments *arguments, enum query
     }
     arena_init(&query_run.arena, ARENA_MAX);
     err = build_query(&query_run, range, object);
-    err = err == ERR_OK ? run_query(&query_run, on_answered, &text) : err;
+    if (err == ERR_OK) {
+        err = run_query(&query_run, on_answered, &text);
+    }
     if (err == ERR_OK) {
         shown_text_print(stdout, buffer_bytes(&text), true);
     } else if (err != ERR_REFUSED) { /* On ERR_REFUSED the error is already printed. */
@@ -613,7 +573,8 @@ static enum err query_live(const struct arguments *arguments, const struct query
     }
     *error = query_run.error;
     arena_deinit(&query_run.arena);
-    return err == ERR_OK ? check_subject(out_answer, error) : err;
+    TRY(err);
+    return check_subject(out_answer, error);
 }
 
 enum err history_command_query_incidents(const struct arguments *arguments, bool reads_logs,

@@ -13,6 +13,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "cli/identity/ca_dependents.h"
 #include "cli/join_token.h"
@@ -117,31 +118,17 @@ static enum err open_rotation(
 
     arena_init(&rotation->arena, ARENA_MAX);
     rotation->not_ready = rotation->dependents = rotation->tokens = doc_array();
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (arguments->data == NULL) {
         return error_set(error, ERR_INVALID,
             "this command needs the CA key: set --data to a server's data directory");
     }
     authority_init(&rotation->authority, rotation->console.cluster_id);
-    err = authority_load(rotation->console.env, arguments->data, &rotation->authority, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = console_query_find(&rotation->console, &query.key, &rotation->known, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = console_query_ask(&rotation->console, &query, on_object, rotation, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(authority_load(rotation->console.env, arguments->data, &rotation->authority, error));
+    TRY(console_query_find(&rotation->console, &query.key, &rotation->known, error));
+    TRY(console_query_ask(&rotation->console, &query, on_object, rotation, error));
     query.key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER);
-    err = console_query_read(&rotation->console, &query, on_level, rotation, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_query_read(&rotation->console, &query, on_level, rotation, error));
     return ignore_foreign_rotation(rotation, error);
 }
 
@@ -220,28 +207,15 @@ static enum err create_probe_context(struct rotation *rotation, struct error *er
     const struct ca_rotation *ca_rotation = &rotation->ca_rotation;
     struct tls_options options = {
         .accepts = TLS_ACCEPT(PKI_ROLE_SERVER) | TLS_ACCEPT(PKI_ROLE_CLIENT)};
-    enum err err;
 
     authority_init(&next, rotation->authority.cluster_id);
-    err = ca_rotation_decrypt_key(&rotation->authority, ca_rotation, &next.key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(
-        &next.certificate, ca_rotation->certificate.base, ca_rotation->certificate.size);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = authority_issue_admin(rotation->console.env, &next, "admin", &certificate, &key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(ca_rotation_decrypt_key(&rotation->authority, ca_rotation, &next.key, error));
+    TRY(buffer_append(
+        &next.certificate, ca_rotation->certificate.base, ca_rotation->certificate.size));
+    TRY(authority_issue_admin(rotation->console.env, &next, "admin", &certificate, &key, error));
     if (ca_rotation->phase == CA_ROTATION_TRUSTED) {
-        err = buffer_append(&next.certificate, rotation->authority.certificate.base,
-            rotation->authority.certificate.size);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(buffer_append(&next.certificate, rotation->authority.certificate.base,
+            rotation->authority.certificate.size));
     }
     options.authority = buffer_bytes(&next.certificate);
     options.certificate = buffer_bytes(&certificate);
@@ -383,7 +357,6 @@ static enum err on_nodes(void *data, struct bytes payload, struct error *error)
     struct state_answer answer;
     struct tree tree = {.arena = page->arena};
     struct doc after;
-    enum err err;
 
     pack_reader_init(&reader, payload);
     state_query_read_answer(&reader, &answer);
@@ -391,17 +364,12 @@ static enum err on_nodes(void *data, struct bytes payload, struct error *error)
         struct state_record record;
         struct object_key key;
         struct doc body, name;
+
         state_query_read_record(&reader, &record);
-        err = object_key_decode(record.key, &key);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(object_key_decode(record.key, &key));
         /* The payload is freed after this callback. */
         body = tree_copy_text(&tree, record.body);
-        err = doc_msgpack_decode(doc_bytes(&body), page->arena, &page->nodes[page->count], error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(doc_msgpack_decode(doc_bytes(&body), page->arena, &page->nodes[page->count], error));
         name = tree_copy_text(&tree, key.name);
         page->names[page->count++] = doc_bytes(&name);
     }
@@ -415,33 +383,27 @@ static enum err probe_nodes(struct rotation *rotation, struct error *error)
     AUTO(arena_deinit) struct arena arena = {.size_max = 64 << 20};
     struct state_query query = {
         .kind = STATE_QUERY_LIST, .key = {.resource = bytes_of_string("nodes")}, .limit = PAGE};
-    enum err err;
 
     do {
         struct page page = {.rotation = rotation, .arena = &arena};
-        err = console_query_ask(&rotation->console, &query, on_nodes, &page, error);
-        for (uint32_t i = 0; err == ERR_OK && i < page.count; i++) {
+
+        TRY(console_query_ask(&rotation->console, &query, on_nodes, &page, error));
+        for (uint32_t i = 0; i < page.count; i++) {
             probe_node_if_ready(rotation, page.names[i], &page.nodes[i]);
         }
         query.after = rotation->after;
-    } while (err == ERR_OK && query.after.size > 0);
-    return err;
+    } while (query.after.size > 0);
+    return ERR_OK;
 }
 
 static enum err probe_all(struct rotation *rotation, struct error *error)
 {
     struct status_record record;
-    enum err err = create_probe_context(rotation, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = console_query_status(&rotation->console, &record, error);
-    for (uint32_t i = 0; err == ERR_OK && i < record.replica.members_count; i++) {
+    TRY(create_probe_context(rotation, error));
+    TRY(console_query_status(&rotation->console, &record, error));
+    for (uint32_t i = 0; i < record.replica.members_count; i++) {
         probe_server(rotation, &record.replica.members[i]);
-    }
-    if (err != ERR_OK) {
-        return err;
     }
     return probe_nodes(rotation, error);
 }
@@ -479,14 +441,10 @@ static enum err check_dependents(const struct rotation *rotation, struct error *
 /* The object of the previous rotation is replaced, and its cross-certificate with it. */
 static enum err begin(struct rotation *rotation, struct error *error)
 {
-    enum err err = is_cross_signed(rotation) ? find_pods(rotation, error) : ERR_OK;
-
-    if (err == ERR_OK) {
-        err = check_dependents(rotation, error);
+    if (is_cross_signed(rotation)) {
+        TRY(find_pods(rotation, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_dependents(rotation, error));
     return ca_rotation_begin(rotation->console.env, &rotation->authority, &rotation->arena,
         &rotation->ca_rotation, error);
 }
@@ -496,12 +454,9 @@ static enum err on_token(void *data, const struct state_record *record, struct e
     struct rotation *rotation = data;
     struct tree tree = {.arena = &rotation->arena};
     struct object_key key;
-    enum err err = object_key_decode(record->key, &key);
 
     (void)error;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(record->key, &key));
     tree_append(&tree, &rotation->tokens, tree_copy_text(&tree, key.name));
     return tree.err;
 }
@@ -511,11 +466,10 @@ static enum err find_tokens(struct rotation *rotation, struct error *error)
     struct state_query query = {.kind = STATE_QUERY_LIST,
         .key = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_TOKENS, "", ""),
         .limit = PAGE};
-    enum err err = console_query_read(&rotation->console, &query, on_token, rotation, error);
 
+    TRY(console_query_read(&rotation->console, &query, on_token, rotation, error));
     query.key.resource = bytes_of_string(JOIN_RECORD_NODE_TOKENS);
-    return err == ERR_OK ? console_query_read(&rotation->console, &query, on_token, rotation, error)
-                         : err;
+    return console_query_read(&rotation->console, &query, on_token, rotation, error);
 }
 
 /* Nobody can join with them any more, so they must not stay listed. */
@@ -541,13 +495,11 @@ static enum err advance(struct rotation *rotation, struct error *error)
 {
     const bool cuts_off =
         rotation->ca_rotation.phase == CA_ROTATION_SIGNING || has_older_servers(rotation);
-    enum err err = probe_all(rotation, error);
+    enum err err;
 
-    if (err == ERR_OK && cuts_off) {
-        err = find_pods(rotation, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(probe_all(rotation, error));
+    if (cuts_off) {
+        TRY(find_pods(rotation, error));
     }
     if (rotation->servers_not_ready > 0 ||
         (rotation->not_ready.count > 0 && !rotation->console.arguments->force)) {
@@ -685,7 +637,10 @@ static enum err print_json(struct rotation *rotation, const char *end, struct er
     tree_set(&tree, &object, "phase", doc_text(ca_rotation_phase_name(phase)));
     tree_set(&tree, &object, "notReady", rotation->not_ready);
     tree_set(&tree, &object, "dependents", rotation->dependents);
-    err = tree.err == ERR_OK ? doc_json_encode(&object, DOC_JSON_COMPACT, &json) : tree.err;
+    err = tree.err;
+    if (err == ERR_OK) {
+        err = doc_json_encode(&object, DOC_JSON_COMPACT, &json);
+    }
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
     }

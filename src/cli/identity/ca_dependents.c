@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "schema/field/field.h"
 #include "server/authority.h"
@@ -33,9 +34,8 @@ static void search_deinit(struct search *search)
 static enum err decode(const struct state_record *record, struct arena *arena,
     struct object_key *out_key, struct doc *out_doc, struct error *error)
 {
-    enum err err = object_key_decode(record->key, out_key);
-
-    return err == ERR_OK ? doc_msgpack_decode(record->body, arena, out_doc, error) : err;
+    TRY(object_key_decode(record->key, out_key));
+    return doc_msgpack_decode(record->body, arena, out_doc, error);
 }
 
 static enum err on_secret(void *data, const struct state_record *record, struct error *error)
@@ -45,10 +45,10 @@ static enum err on_secret(void *data, const struct state_record *record, struct 
     struct object_key key;
     struct doc secret;
     struct bytes name;
-    enum err err = decode(record, &arena, &key, &secret, error);
 
-    if (err != ERR_OK || !TEXT_IS(&secret, Secret.type, SECRET_OF_ACCOUNT)) {
-        return err;
+    TRY(decode(record, &arena, &key, &secret, error));
+    if (!TEXT_IS(&secret, Secret.type, SECRET_OF_ACCOUNT)) {
+        return ERR_OK;
     }
     name = text_format(&search->arena, "%.*s/%.*s", TEXT_OF(key.namespace), TEXT_OF(key.name));
     return name.size > 0 ? map_set(&search->tokens, name, search) : ERR_NO_MEMORY;
@@ -107,15 +107,15 @@ static enum err on_pod_read(void *data, const struct state_record *record, struc
     const struct search *search = data;
     struct object_key key;
     struct doc pod;
-    enum err err = decode(record, &arena, &key, &pod, error);
 
-    if (err == ERR_OK && !HAS(&pod, Pod.metadata.deletionTimestamp) &&
+    TRY(decode(record, &arena, &key, &pod, error));
+    if (!HAS(&pod, Pod.metadata.deletionTimestamp) &&
         (has_older_container(search, &pod, GET(&pod, Pod.status.containerStatuses)) ||
             has_older_container(search, &pod, GET(&pod, Pod.status.initContainerStatuses))) &&
         mounts_bundle(search, &arena, key.namespace, &pod)) {
         search->on_pod(search->data, &key);
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err ca_dependents_find_pods(struct console *console, struct bytes ca, ca_dependent_fn on_pod,
@@ -127,7 +127,6 @@ enum err ca_dependents_find_pods(struct console *console, struct bytes ca, ca_de
         .kind = STATE_QUERY_LIST, .key = object_key_of("", "secrets", "", ""), .limit = PAGE};
     const uint64_t created_ms = authority_created_ms(ca);
     uint8_t seed[SIPHASH_KEY_SIZE];
-    enum err err;
 
     if (created_ms == 0) {
         return ERR_OK;
@@ -136,10 +135,7 @@ enum err ca_dependents_find_pods(struct console *console, struct bytes ca, ca_de
     timestamp_write(created_ms + REFRESH_MS, search.refreshed);
     env_random(console->env, seed, sizeof seed);
     map_init(&search.tokens, seed, MAP_COUNT_MAX);
-    err = console_query_read(console, &query, on_secret, &search, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_query_read(console, &query, on_secret, &search, error));
     query.key = object_key_of("", "pods", "", "");
     return console_query_read(console, &query, on_pod_read, &search, error);
 }

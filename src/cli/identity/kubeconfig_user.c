@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "server/authority.h"
 
@@ -29,10 +30,9 @@ static enum err read_name(const char *flag, struct bytes name, char *out_text, s
 
 static enum err read_groups(struct bytes rest, struct pki_identity *subject, struct error *error)
 {
-    enum err err = ERR_OK;
     struct bytes group;
 
-    while (err == ERR_OK && text_next(&rest, ',', &group)) {
+    while (text_next(&rest, ',', &group)) {
         if (subject->organizations_count == PKI_ORGANIZATIONS_MAX) {
             return error_set(error, ERR_INVALID, "--group: a certificate has at most %d groups",
                 PKI_ORGANIZATIONS_MAX);
@@ -41,17 +41,15 @@ static enum err read_groups(struct bytes rest, struct pki_identity *subject, str
             return error_set(error, ERR_INVALID, "--group: %s is reserved for servers",
                 PKI_ORGANIZATION_SERVERS);
         }
-        err = read_name(
-            "--group", group, subject->organizations[subject->organizations_count++], error);
+        TRY(read_name(
+            "--group", group, subject->organizations[subject->organizations_count++], error));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err kubeconfig_user_read(const struct arguments *arguments, struct pki_identity *out_subject,
     uint64_t *out_ttl_ms, struct error *error)
 {
-    enum err err;
-
     if (arguments->user == NULL) {
         return error_set(error, ERR_INVALID, "--group and --ttl need --user");
     }
@@ -63,9 +61,8 @@ enum err kubeconfig_user_read(const struct arguments *arguments, struct pki_iden
             24 * AUTHORITY_LIFE_DAYS);
     }
     memset(out_subject, 0, sizeof *out_subject);
-    err = read_name("--user", bytes_of_string(arguments->user), out_subject->common_name, error);
-    return err == ERR_OK ? read_groups(bytes_of_string(arguments->groups.text), out_subject, error)
-                         : err;
+    TRY(read_name("--user", bytes_of_string(arguments->user), out_subject->common_name, error));
+    return read_groups(bytes_of_string(arguments->groups.text), out_subject, error);
 }
 
 static enum err sign(struct console *console, const struct pki_identity *subject, uint64_t ttl_ms,
@@ -80,18 +77,10 @@ static enum err sign(struct console *console, const struct pki_identity *subject
     authority.life_ms = ttl_ms;
     buffer_clear(&console->key);
     buffer_clear(&console->certificate);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pki_key_create(&console->key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pki_request_create(
-        buffer_bytes(&console->key), subject->common_name, NULL, &request, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(pki_key_create(&console->key, error));
+    TRY(pki_request_create(
+        buffer_bytes(&console->key), subject->common_name, NULL, &request, error));
     return authority_sign_client(
         console->env, &authority, subject, buffer_bytes(&request), &console->certificate, error);
 }
@@ -102,27 +91,17 @@ enum err kubeconfig_user_issue(struct console *console, struct error *error)
     char end[TIMESTAMP_SIZE + 1];
     struct pki_identity subject;
     uint64_t ttl_ms = 0;
-    enum err err;
 
     if (arguments->user == NULL && arguments->ttl == NULL && !arguments->given[FLAG_groups]) {
         return ERR_OK;
     }
-    err = kubeconfig_user_read(arguments, &subject, &ttl_ms, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(kubeconfig_user_read(arguments, &subject, &ttl_ms, error));
     if (arguments->data == NULL) {
         return error_set(
             error, ERR_INVALID, "--user needs the CA key: set --data to a server's data directory");
     }
-    err = sign(console, &subject, ttl_ms, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pki_identity_read(buffer_bytes(&console->certificate), &subject, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(sign(console, &subject, ttl_ms, error));
+    TRY(pki_identity_read(buffer_bytes(&console->certificate), &subject, error));
     timestamp_write(subject.not_after_ms, end);
     fprintf(stderr, "The certificate expires at %s. To revoke it: reckon revoke %s\n", end,
         subject.serial);

@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "cli/join_token.h"
 #include "schema/field/field.h"
@@ -30,11 +31,9 @@ static enum err read_certificate(const struct console *console, struct bytes tex
     char out_id[CREDENTIAL_ID_MAX + 1], struct error *error)
 {
     struct pki_identity identity;
-    enum err err = pki_identity_read(text, &identity, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pki_identity_read(text, &identity, error));
     if (identity.is_authority) {
         return error_set(error, ERR_INVALID,
             "a CA certificate cannot be revoked: replace it with reckon ca rotate");
@@ -117,15 +116,11 @@ static enum err read_file(const struct console *console, const char *path, struc
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc config;
-    enum err err;
 
     if (doc_yaml_decode(content, &arena, &config, NULL) == ERR_OK && config.type == DOC_OBJECT) {
         return read_config(console, &config, out_id, error);
     }
-    err = key_file_read_value(console->env, path, &text, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(key_file_read_value(console->env, path, &text, error));
     return text_begins(buffer_bytes(&text), "-----BEGIN")
                ? read_certificate(console, buffer_bytes(&text), out_id, error)
                : read_token(buffer_bytes(&text), out_id, error);
@@ -148,9 +143,7 @@ static enum err read_operand(struct console *console, const char *operand,
                    ? error_set(error, ERR_INVALID, "to revoke a server, use reckon member remove")
                    : ERR_OK;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     err = read_file(console, operand, buffer_bytes(&file), out_id, error);
     error_prefix(error, "%s", operand);
     return err;
@@ -171,15 +164,14 @@ static enum err renew_admin(struct console *console, struct error *error)
 {
     AUTO(authority_deinit) struct authority authority = {0};
     const char *dir = console->arguments->data;
-    enum err err;
 
     if (console->arguments->cert != NULL || dir == NULL) {
         return error_set(error, ERR_INVALID,
             "this command is authenticated with that certificate: use another one, or --data");
     }
     authority_init(&authority, console->cluster_id);
-    err = authority_load(console->env, dir, &authority, error);
-    return err == ERR_OK ? certificates_make_admin(console->env, dir, &authority, error) : err;
+    TRY(authority_load(console->env, dir, &authority, error));
+    return certificates_make_admin(console->env, dir, &authority, error);
 }
 
 static enum err revoke(struct console *console, const char *id, struct console_outcome *out_outcome,
@@ -190,11 +182,9 @@ static enum err revoke(struct console *console, const char *id, struct console_o
     struct console_object known;
     struct operation operation = {
         .kind = OPERATION_PUT, .key = revocation_key(bytes_of_string(id))};
-    enum err err = console_query_find(console, &operation.key, &known, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_query_find(console, &operation.key, &known, error));
     if (known.is_found) {
         return error_set(error, ERR_EXISTS, "%s is already revoked", id);
     }
@@ -211,11 +201,7 @@ static enum err revoke(struct console *console, const char *id, struct console_o
 static enum err renew_and_reconnect(
     struct console *console, const struct arguments *arguments, struct error *error)
 {
-    enum err err = renew_admin(console, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(renew_admin(console, error));
     console_close(console);
     return console_open(console, arguments, error);
 }

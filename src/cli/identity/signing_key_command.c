@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/text_table.h"
@@ -44,14 +45,8 @@ static enum err derive(struct key_ring *ring, const char *dir, struct error *err
             "this command needs the CA key: set --data to a server's data directory");
     }
     authority_init(&authority, ring->console.cluster_id);
-    err = authority_load(ring->console.env, dir, &authority, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = jwt_key_derive(buffer_bytes(&authority.key), &ring->derived, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(authority_load(ring->console.env, dir, &authority, error));
+    TRY(jwt_key_derive(buffer_bytes(&authority.key), &ring->derived, error));
     err = seal_key_derive(buffer_bytes(&authority.key), &ring->root, error);
     ring->keys.derived = ring->derived;
     ring->keys.root = ring->root;
@@ -86,28 +81,13 @@ static enum err open_ring(
     const struct state_query keys = {.kind = STATE_QUERY_GET, .key = account_keys_object_key()};
     const struct state_query level = {
         .kind = STATE_QUERY_GET, .key = object_key_of("reckon.dev", LEVEL_RESOURCE, "", "cluster")};
-    enum err err = console_open(&ring->console, arguments, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = derive(ring, arguments->data, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_open(&ring->console, arguments, error));
+    TRY(derive(ring, arguments->data, error));
     ring->now_ms = env_wall_ms(ring->console.env);
-    err = console_query_find(&ring->console, &keys.key, &ring->known, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = on_keys_read(ring, &(struct state_record){0}, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = console_query_read(&ring->console, &keys, on_keys_read, ring, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_query_find(&ring->console, &keys.key, &ring->known, error));
+    TRY(on_keys_read(ring, &(struct state_record){0}, error));
+    TRY(console_query_read(&ring->console, &keys, on_keys_read, ring, error));
     return console_query_read(&ring->console, &level, on_level_read, ring, error);
 }
 
@@ -238,11 +218,8 @@ static enum err remove_key(
     struct key_ring *ring, const struct arguments *arguments, struct error *error)
 {
     unsigned index = 0;
-    enum err err = find_key(ring, arguments->operands[0], &index, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_key(ring, arguments->operands[0], &index, error));
     if (!arguments->yes) {
         return error_set(error, ERR_INVALID,
             "this invalidates all tokens that the key %s signed, including those in Secrets and "

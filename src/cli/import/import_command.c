@@ -8,6 +8,7 @@
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/arguments.h"
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/import/import_report.h"
@@ -33,12 +34,9 @@ struct importing {
 static enum err check_target(struct importing *importing)
 {
     struct doc version;
-    enum err err = kubectl_call_raw(&importing->call, "/version", bytes_of(NULL, 0),
-        &importing->arena, &version, &importing->error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(kubectl_call_raw(&importing->call, "/version", bytes_of(NULL, 0), &importing->arena,
+        &version, &importing->error));
     return kubectl_call_is_reckon(&version)
                ? ERR_OK
                : error_set(&importing->error, ERR_INVALID,
@@ -57,13 +55,11 @@ static enum err make_plan(struct importing *importing)
         .context = arguments->from_context,
         .agent = "reckon-import/" RECKON_VERSION};
     uint8_t seed[SIPHASH_KEY_SIZE];
-    enum err err = env_posix_create(&env);
+    enum err err;
 
+    TRY(env_posix_create(&env));
     options.env = env;
-    err = err == ERR_OK ? remote_create(&options, &remote, &importing->error) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(remote_create(&options, &remote, &importing->error));
     err = import_source_read(env, remote_client(remote), namespace, &importing->arena,
         &importing->source, &importing->error);
     if (err != ERR_OK) {
@@ -71,13 +67,13 @@ static enum err make_plan(struct importing *importing)
         return err;
     }
     env_random(env, seed, sizeof seed);
-    err = import_plan_init(
-        &importing->plan, &importing->source.objects, namespace, seed, &importing->arena);
-    return err == ERR_OK && namespace.size > 0 && importing->plan.count == 0
+    TRY(import_plan_init(
+        &importing->plan, &importing->source.objects, namespace, seed, &importing->arena));
+    return namespace.size > 0 && importing->plan.count == 0
                ? error_set(&importing->error, ERR_NOT_FOUND,
                      "%s has no namespace \"%s\" that can be read", remote_server(remote),
                      arguments->namespace)
-               : err;
+               : ERR_OK;
 }
 
 static enum err send_items(
@@ -87,24 +83,19 @@ static enum err send_items(
     AUTO(arena_deinit) struct arena scratch = {.size_max = ARENA_MAX};
     const struct doc *results;
     struct doc response;
-    enum err err = doc_json_encode(request, DOC_JSON_COMPACT, &json);
 
-    if (err == ERR_OK) {
-        err = kubectl_call_raw(&importing->call, "/record/import", buffer_bytes(&json), &scratch,
-            &response, &importing->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_json_encode(request, DOC_JSON_COMPACT, &json));
+    TRY(kubectl_call_raw(&importing->call, "/record/import", buffer_bytes(&json), &scratch,
+        &response, &importing->error));
     results = GET(&response, ImportResult.items);
     if (tree_count(results) != end - first || results->type != DOC_ARRAY) {
         return error_set(&importing->error, ERR_MALFORMED, "the response lacks results");
     }
-    for (uint32_t i = first; i < end && err == ERR_OK; i++) {
-        err = doc_copy(
-            &results->elements[i - first], &importing->arena, &importing->plan.order[i]->result);
+    for (uint32_t i = first; i < end; i++) {
+        TRY(doc_copy(
+            &results->elements[i - first], &importing->arena, &importing->plan.order[i]->result));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err run_pass(
@@ -112,17 +103,13 @@ static enum err run_pass(
 {
     struct import_plan *plan = &importing->plan;
     const struct doc *failures = &importing->source.failures;
-    enum err err = ERR_OK;
 
-    for (uint32_t first = 0, end; err == ERR_OK && first < plan->count; first = end) {
+    for (uint32_t first = 0, end; first < plan->count; first = end) {
         struct doc request;
 
         end = import_plan_request(plan, first, is_dry_run, &request);
-        err =
-            plan->tree.err == ERR_OK ? send_items(importing, &request, first, end) : plan->tree.err;
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(plan->tree.err);
+        TRY(send_items(importing, &request, first, end));
     }
     import_report_make(plan, out_report);
     for (uint32_t i = 0; i < failures->count; i++) {
@@ -158,19 +145,11 @@ static void print_plan(const struct import_report *report, bool is_dry_run)
 static enum err import(struct importing *importing)
 {
     struct import_report planned, done;
-    enum err err = check_target(importing);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = make_plan(importing);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = run_pass(importing, true, &planned);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_target(importing));
+    TRY(make_plan(importing));
+    TRY(run_pass(importing, true, &planned));
     print_plan(&planned, importing->arguments->dry_run);
     if (importing->arguments->dry_run) {
         return ERR_OK;

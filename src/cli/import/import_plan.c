@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/authors/authorship.h"
 #include "schema/apply/kind_order.h"
 #include "schema/history/history_field.h"
@@ -94,13 +95,8 @@ static enum err add_item(
         .name = GET_TEXT(metadata, ObjectMeta.name),
         .size = json.size,
         .group = item};
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = map_set(&plan->uids, item->uid, item);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(map_set(&plan->uids, item->uid, item));
     if (item->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
         err = map_set(&plan->names,
             type_key(plan, GET_TEXT(spec, CustomResourceDefinitionSpec.names.kind),
@@ -108,9 +104,9 @@ static enum err add_item(
             item);
     }
     (void)write_key(item->builtin, item->namespace, item->name, key);
-    return err == ERR_OK && kind != NULL
-               ? map_set(&plan->names, text_format(plan->tree.arena, "%s", key), item)
-               : err;
+    TRY(err);
+    return kind != NULL ? map_set(&plan->names, text_format(plan->tree.arena, "%s", key), item)
+                        : ERR_OK;
 }
 
 /* -- Selecting objects ------------------------------------------------------------------------- */
@@ -431,20 +427,17 @@ static void shrink_groups(struct import_plan *plan)
 enum err import_plan_init(struct import_plan *plan, const struct doc *objects,
     struct bytes namespace, const uint8_t seed[SIPHASH_KEY_SIZE], struct arena *arena)
 {
-    enum err err;
-
     *plan = (struct import_plan){.tree = {.arena = arena},
         .items = arena_alloc_array(arena, objects->count, sizeof(struct import_item)),
         .order = arena_alloc_array(arena, objects->count, sizeof(struct import_item *)),
         .items_count = objects->count};
     map_init(&plan->uids, seed, MAP_COUNT_MAX);
     map_init(&plan->names, seed, MAP_COUNT_MAX);
-    err = plan->items != NULL && plan->order != NULL ? ERR_OK : ERR_NO_MEMORY;
-    for (uint32_t i = 0; err == ERR_OK && i < objects->count; i++) {
-        err = add_item(plan, &plan->items[i], &objects->elements[i]);
+    if (plan->items == NULL || plan->order == NULL) {
+        return ERR_NO_MEMORY;
     }
-    if (err != ERR_OK) {
-        return err;
+    for (uint32_t i = 0; i < objects->count; i++) {
+        TRY(add_item(plan, &plan->items[i], &objects->elements[i]));
     }
     choose_all(plan, namespace);
     for (uint32_t i = 0; i < plan->items_count; i++) {

@@ -12,6 +12,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/up_host_linux.h"
 
 #define BRIDGE_PREFIX "reckon"
@@ -59,18 +60,15 @@ enum err bridge_owner_mark(const struct up_record *record, const char *dir, stru
     AUTO(rtnetlink_close) struct rtnetlink host = {0};
     char name[UP_HOST_NAME_MAX + 1], alias[RTNETLINK_ALIAS_MAX + 1];
     uint32_t index;
-    enum err err = rtnetlink_open(&host, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(rtnetlink_open(&host, error));
     if (snprintf(alias, sizeof alias, MARK_FORMAT, record->forwards, dir) >= (int)sizeof alias) {
         /* A truncated path could name another directory, so use a placeholder. */
         snprintf(alias, sizeof alias, MARK_FORMAT, record->forwards, "DIR");
     }
     up_host_bridge(record, name);
-    err = rtnetlink_find(&host, name, &index, error);
-    return err == ERR_OK ? rtnetlink_set_alias(&host, index, alias, error) : err;
+    TRY(rtnetlink_find(&host, name, &index, error));
+    return rtnetlink_set_alias(&host, index, alias, error);
 }
 
 /* -- Leftovers --------------------------------------------------------------------------------- */
@@ -134,17 +132,15 @@ enum err bridge_owner_remove_dead(
     AUTO(rtnetlink_close) struct rtnetlink host = {0};
     struct marked_bridges marked = {0};
     char text[2 * ERROR_TEXT_MAX];
-    enum err err = rtnetlink_open(&host, error);
 
-    if (err == ERR_OK) {
-        err = rtnetlink_list_links(&host, add_marked, &marked, error);
-    }
-    for (unsigned i = 0; err == ERR_OK && i < marked.count; i++) {
+    TRY(rtnetlink_open(&host, error));
+    TRY(rtnetlink_list_links(&host, add_marked, &marked, error));
+    for (unsigned i = 0; i < marked.count; i++) {
         if (remove_if_dead(&marked.records[i], text, sizeof text)) {
             on_reported(data, text);
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Conflicting routes ------------------------------------------------------------------------ */

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/field/field.h"
 #include "schema/pod/hollow_pod.h"
@@ -73,13 +74,12 @@ __attribute__((format(printf, 6, 7))) static enum err send_json(struct hollow *h
         .on_answered = on_answered,
         .data = hollow};
     va_list arguments;
-    enum err err;
 
     va_start(arguments, format);
     vsnprintf(body, sizeof body, format, arguments);
     va_end(arguments);
-    err = doc_json_decode(bytes_of_string(body), &arena, &doc, NULL);
-    return err == ERR_OK ? send_to(hollow, &request) : err;
+    TRY(doc_json_decode(bytes_of_string(body), &arena, &doc, NULL));
+    return send_to(hollow, &request);
 }
 
 /* -- Heartbeats -------------------------------------------------------------------------------- */

@@ -10,6 +10,7 @@
 
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/access/admin_tls.h"
 #include "cli/arguments.h"
 #include "cli/local/hollow.h"
@@ -102,25 +103,18 @@ static enum err connect_all(struct simulation *simulation, struct error *error)
     struct api_client_options options = {
         .env = simulation->env, .agent = "reckon/" RECKON_VERSION, .addresses_count = 1};
     char server[PATH_MAX + 16];
-    enum err err;
 
     snprintf(server, sizeof server, "%s/server1", simulation->dir);
-    err = data_dir_read(simulation->env, server, DATA_FILE_API_ADDRESS, &address, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = admin_tls_create(simulation->env, server, &simulation->tls, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(&address, "", 1);
+    TRY(data_dir_read(simulation->env, server, DATA_FILE_API_ADDRESS, &address, error));
+    TRY(admin_tls_create(simulation->env, server, &simulation->tls, error));
+    TRY(buffer_append(&address, "", 1));
     text = (const char *)address.base;
     options.addresses = &text;
     options.tls = simulation->tls;
-    for (size_t i = 0; i < CLIENTS && err == ERR_OK; i++) {
-        err = api_client_create(&options, &simulation->clients[i]);
+    for (size_t i = 0; i < CLIENTS; i++) {
+        TRY(api_client_create(&options, &simulation->clients[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 static void on_ready(void *data, const char *kubeconfig)
@@ -195,11 +189,9 @@ static enum err run(struct simulation *simulation)
     if (err != ERR_OK) {
         return error_set(&simulation->error, err, "%s", err_text(err));
     }
-    err = up_create(simulation->env, &options, &simulation->up, &simulation->error);
-    if (err == ERR_OK) {
-        env_posix_run(simulation->env);
-    }
-    return err;
+    TRY(up_create(simulation->env, &options, &simulation->up, &simulation->error));
+    env_posix_run(simulation->env);
+    return ERR_OK;
 }
 
 static void end(struct simulation *simulation)

@@ -3,6 +3,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/access_flags.h"
 #include "cli/migration/migration_command.h"
 #include "cli/server_command.h"
@@ -22,11 +23,8 @@ enum err migration_command_read_config(
 {
     AUTO(service_setup_close) struct service_setup service = {0};
     const struct arguments *settings = &service.settings;
-    enum err err = open_service(migration, dir, &service);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_service(migration, dir, &service));
     *out_config = (struct migration_config){
         .path = migration_format(migration, "%s", service.path),
         .data = migration_format(migration, "%s", settings->data),
@@ -56,13 +54,9 @@ enum err migration_command_encode_settings(struct migration *migration, struct b
             &migration->error);
     }
     cluster = server_command_cluster_flags(&flags);
-    if (err == ERR_OK) {
-        err = access_flags_load(migration->env, &flags, &migration->arena, &access,
-            &cluster.settings, &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(access_flags_load(
+        migration->env, &flags, &migration->arena, &access, &cluster.settings, &migration->error));
     return config_keeper_encode_initial(
         &cluster, flags.service_cidr, out_config, &migration->error);
 }
@@ -70,16 +64,15 @@ enum err migration_command_encode_settings(struct migration *migration, struct b
 static enum err edit_config(struct migration *migration, struct buffer *text)
 {
     const struct doc *settings = tree_at(&migration->progress, "settings");
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(settings); i++) {
+    for (uint32_t i = 0; i < tree_count(settings); i++) {
         const char *name =
             migration_format(migration, "%.*s", TEXT_OF(doc_key(&settings->members[i])));
 
-        err = config_edit_set(
-            text, name, migration_format(migration, "%.*s", TEXT_OF(tree_text(settings, name))));
+        TRY(config_edit_set(
+            text, name, migration_format(migration, "%.*s", TEXT_OF(tree_text(settings, name)))));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The rehearsal runs as root, so it would not notice what the server's user cannot use. */
@@ -97,14 +90,9 @@ static void check_files(struct migration *migration, const struct service_setup 
 enum err migration_command_write_config(struct migration *migration, const char *path)
 {
     AUTO(service_setup_close) struct service_setup service = {0};
-    enum err err = open_service(migration, migration_get(migration, "configDir"), &service);
 
-    if (err == ERR_OK) {
-        err = edit_config(migration, &service.text);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_service(migration, migration_get(migration, "configDir"), &service));
+    TRY(edit_config(migration, &service.text));
     check_files(migration, &service);
     return folder_write(path, buffer_bytes(&service.text), 0600, false, &migration->error);
 }
@@ -112,21 +100,18 @@ enum err migration_command_write_config(struct migration *migration, const char 
 static enum err configure(
     struct migration *migration, struct service_setup *service, const char *token_path)
 {
-    enum err err = edit_config(migration, &service->text);
-
-    if (err == ERR_OK && token_path != NULL) {
-        err = config_edit_set(&service->text, "token-file", token_path);
+    TRY(edit_config(migration, &service->text));
+    if (token_path != NULL) {
+        TRY(config_edit_set(&service->text, "token-file", token_path));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err migration_command_start_server(struct migration *migration, const char *token_path)
 {
     AUTO(service_setup_close) struct service_setup service = {0};
-    enum err err = open_service(migration, migration_get(migration, "configDir"), &service);
 
-    if (err == ERR_OK) {
-        err = configure(migration, &service, token_path);
-    }
-    return err == ERR_OK ? service_setup_start(&service, &migration->error) : err;
+    TRY(open_service(migration, migration_get(migration, "configDir"), &service));
+    TRY(configure(migration, &service, token_path));
+    return service_setup_start(&service, &migration->error);
 }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "cli/data_log.h"
 #include "cli/join_token.h"
@@ -23,15 +24,11 @@ enum err migration_command_create_token(struct migration *migration, const char 
         .key = identity_path,
         .ca = ca_path};
     char token[TOKEN_TEXT_MAX + 1];
-    enum err err = console_open(&console, &arguments, &migration->error);
 
-    if (err == ERR_OK) {
-        err = join_token_create(&console, JOIN_RECORD_TOKENS, token, &migration->error);
-    }
-    if (err == ERR_OK) {
-        *out_token = migration_format(migration, "%s", token);
-    }
-    return err;
+    TRY(console_open(&console, &arguments, &migration->error));
+    TRY(join_token_create(&console, JOIN_RECORD_TOKENS, token, &migration->error));
+    *out_token = migration_format(migration, "%s", token);
+    return ERR_OK;
 }
 
 static enum err fill(void *data, struct env *env, const char *dir, struct error *error)
@@ -48,25 +45,14 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
     struct view_stat stat;
     const char *id = migration->step > 0 ? migration_get(migration, "clusterID")
                                          : migration->authority.cluster_name;
-    enum err err = authority_parse_cluster(id, options.cluster_id)
-                       ? authority_save(env, dir, &migration->authority, error)
-                       : ERR_MALFORMED;
 
-    if (err != ERR_OK) {
-        return err;
+    if (!authority_parse_cluster(id, options.cluster_id)) {
+        return ERR_MALFORMED;
     }
-    err = seal_file_load(env, dir, &roots, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_command_encode_settings(migration, &config);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = cluster_copy_state(&migration->copy, buffer_bytes(&config), roots.keys[0], &view);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(authority_save(env, dir, &migration->authority, error));
+    TRY(seal_file_load(env, dir, &roots, error));
+    TRY(migration_command_encode_settings(migration, &config));
+    TRY(cluster_copy_state(&migration->copy, buffer_bytes(&config), roots.keys[0], &view));
     options.data = view;
     return initial_state_install(&options, &stat, error);
 }
@@ -106,31 +92,20 @@ enum err migration_command_read_stopped(struct migration *migration, struct view
     AUTO(data_log_close) struct data_log log = {0};
     AUTO(replay_destroy) struct replay *replay = NULL;
     struct replaying replaying;
-    enum err err =
-        data_log_open(migration->env, migration_get(migration, "dataDir"), &log, &migration->error);
 
-    if (err == ERR_OK && log.loss.code != ERR_OK) {
+    TRY(data_log_open(
+        migration->env, migration_get(migration, "dataDir"), &log, &migration->error));
+    if (log.loss.code != ERR_OK) {
         return error_set(&migration->error, log.loss.code,
             "%s: the handback would lose acknowledged changes; start the server first",
             log.loss.text);
     }
-    if (err == ERR_OK) {
-        err = replay_create(false, &replay);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(replay_create(false, &replay));
     replaying = (struct replaying){replay, data_log_read_past(&log)};
-    err = replay_load_image(replay, &replaying.log);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(replay_load_image(replay, &replaying.log));
     if (replay_index(replay) < data_log_last(&log)) {
-        err = data_log_read(&log, replay_index(replay) + 1, data_log_last(&log), apply_entry,
-            &replaying, &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(data_log_read(&log, replay_index(replay) + 1, data_log_last(&log), apply_entry,
+            &replaying, &migration->error));
     }
     *out_view = replay_view(replay);
     return ERR_OK;
@@ -184,19 +159,14 @@ static enum err record_term(void *data, const struct archive_entry *entry, bool 
 enum err migration_command_log_end(struct migration *migration, const char **out_text)
 {
     AUTO(data_log_close) struct data_log log = {0};
-    enum err err =
-        data_log_open(migration->env, migration_get(migration, "dataDir"), &log, &migration->error);
-    uint64_t term = log.mark.term;
+    uint64_t term;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_log_open(
+        migration->env, migration_get(migration, "dataDir"), &log, &migration->error));
+    term = log.mark.term;
     if (data_log_last(&log) > log.mark.index) {
-        err = data_log_read(
-            &log, data_log_last(&log), data_log_last(&log), record_term, &term, &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(data_log_read(
+            &log, data_log_last(&log), data_log_last(&log), record_term, &term, &migration->error));
     }
     *out_text = migration_format(
         migration, "%020" PRIu64 " %020" PRIu64 " %s", term, data_log_last(&log), migration->name);

@@ -11,6 +11,7 @@
 #include "base/ip.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "server/data_dir.h"
 
@@ -52,13 +53,11 @@ static bool has_line(struct bytes lines, struct bytes wanted)
 
 static enum err add_line(struct buffer *out, struct bytes line)
 {
-    enum err err;
-
     if (line.size == 0 || has_line(buffer_bytes(out), line)) {
         return ERR_OK;
     }
-    err = buffer_append(out, line.base, line.size);
-    return err == ERR_OK ? buffer_append(out, "\n", 1) : err;
+    TRY(buffer_append(out, line.base, line.size));
+    return buffer_append(out, "\n", 1);
 }
 
 static bool can_be_endpoint(const char *address)
@@ -87,22 +86,25 @@ enum err api_servers_merge(const struct host_list *known, struct bytes local,
     /* Put the local server first if it is not listed yet. Otherwise keep the order, because the
      * node derives its own IP from the first address. */
     bool is_local_placed = endpoints.size > 0 ? has_line(endpoints, local) : is_in(known, local);
-    enum err err = is_local_placed ? ERR_OK : add_line(out, local);
-    struct bytes rest = endpoints;
+    struct bytes rest;
     struct bytes line;
     unsigned former_count = 0;
 
-    while (err == ERR_OK && text_next(&rest, '\n', &line)) {
-        err = add_line(out, line);
+    if (!is_local_placed) {
+        TRY(add_line(out, local));
     }
-    for (size_t i = 0; err == ERR_OK && i < known->count; i++) {
+    rest = endpoints;
+    while (text_next(&rest, '\n', &line)) {
+        TRY(add_line(out, line));
+    }
+    for (size_t i = 0; i < known->count; i++) {
         line = bytes_of_string(known->items[i]);
         if (endpoints.size == 0 || has_line(buffer_bytes(out), line) || text_is(line, in_use) ||
             !can_be_endpoint(known->items[i]) || former_count++ < API_SERVERS_FORMER_MAX) {
-            err = add_line(out, line);
+            TRY(add_line(out, line));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 bool api_servers_may_extend(const struct host_list *given, uint64_t incarnation, struct bytes lines)

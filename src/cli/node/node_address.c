@@ -6,6 +6,7 @@
 #include "agent/host/host_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/daemon/network_wait_linux.h"
 #include "security/token.h"
 
@@ -17,19 +18,17 @@ static bool is_loopback(const char *address)
 static enum err find_by_token(const char *text, char address[HOST_TEXT_MAX], struct error *error)
 {
     AUTO(token_deinit) struct token token = {0};
-    enum err err = token_decode(bytes_of_string(text), &token, error);
 
-    for (size_t i = 0; err == ERR_OK && i < token.addresses_count && address[0] == '\0'; i++) {
+    TRY(token_decode(bytes_of_string(text), &token, error));
+    for (size_t i = 0; i < token.addresses_count && address[0] == '\0'; i++) {
         host_linux_address(token.addresses[i], address);
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err node_address_find(const char *given, const struct host_list *servers, const char *token,
     char address[HOST_TEXT_MAX], struct error *error)
 {
-    enum err err = ERR_OK;
-
     if (given != NULL) {
         (void)snprintf(address, HOST_TEXT_MAX, "%s", given);
         return network_wait_lacks_address(given)
@@ -47,10 +46,10 @@ enum err node_address_find(const char *given, const struct host_list *servers, c
     }
     /* A token's loopback address is no substitute for a route to the known servers. */
     if (address[0] == '\0' && servers->count == 0 && token != NULL) {
-        err = find_by_token(token, address, error);
+        TRY(find_by_token(token, address, error));
     }
-    if (err == ERR_OK && address[0] == '\0') {
+    if (address[0] == '\0') {
         return error_set(error, ERR_CONNECTION, "this machine has no route to a server");
     }
-    return err;
+    return ERR_OK;
 }

@@ -8,6 +8,7 @@
 #include "agent/images/folder_linux.h"
 #include "agent/runtime/cgroup_linux.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 /* The memory limit for all pods together, or 0 for none. */
 static int64_t memory_limit(const struct host_facts *facts)
@@ -38,10 +39,7 @@ enum err node_load_init(struct node_load *load, const char *dir, const char *cgr
     enum err err;
 
     *load = (struct node_load){.dir = dir, .facts = facts};
-    err = cgroup_create(cgroup_parent, &load->cgroup, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cgroup_create(cgroup_parent, &load->cgroup, error));
     load->kernel_log = system_oom_open();
     if (load->kernel_log < 0) {
         trace(TRACE_INFO, "agent", "cannot open /dev/kmsg, so there will be no SystemOOM events");

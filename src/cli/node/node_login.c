@@ -6,6 +6,7 @@
 #include "api/client/blocking_call.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_tls.h"
 #include "cli/node/api_servers.h"
 #include "cli/node/incarnation_file.h"
@@ -20,12 +21,11 @@ enum { SERVER_TIMEOUT_MS = 4000 };
 static enum err read_identity(
     struct bytes certificate, struct pki_identity *out_identity, struct error *error)
 {
-    enum err err = pki_identity_read(certificate, out_identity, error);
-
-    if (err == ERR_OK && !text_begins(bytes_of_string(out_identity->common_name), NODE_PREFIX)) {
+    TRY(pki_identity_read(certificate, out_identity, error));
+    if (!text_begins(bytes_of_string(out_identity->common_name), NODE_PREFIX)) {
         return error_set(error, ERR_INVALID, "pki/node.crt is not a node certificate");
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err node_login_init(
@@ -34,19 +34,10 @@ enum err node_login_init(
     AUTO(buffer_deinit) struct buffer ca = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer certificate = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = data_dir_read(env, dir, DATA_FILE_AUTHORITY_CERTIFICATE, &ca, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = data_dir_read_node(env, dir, &certificate, &key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_identity(buffer_bytes(&certificate), &login->identity, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read(env, dir, DATA_FILE_AUTHORITY_CERTIFICATE, &ca, error));
+    TRY(data_dir_read_node(env, dir, &certificate, &key, error));
+    TRY(read_identity(buffer_bytes(&certificate), &login->identity, error));
     login->node = node_login_name(&login->identity);
     return admin_tls_create_from(
         buffer_bytes(&ca), buffer_bytes(&certificate), buffer_bytes(&key), &login->tls, error);
@@ -56,9 +47,9 @@ enum err node_login_read_identity(
     struct env *env, const char *dir, struct pki_identity *out_identity, struct error *error)
 {
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = data_dir_read(env, dir, DATA_FILE_NODE_CERTIFICATE, &text, error);
 
-    return err == ERR_OK ? read_identity(buffer_bytes(&text), out_identity, error) : err;
+    TRY(data_dir_read(env, dir, DATA_FILE_NODE_CERTIFICATE, &text, error));
+    return read_identity(buffer_bytes(&text), out_identity, error);
 }
 
 static struct api_outcome get(
@@ -208,15 +199,13 @@ enum err node_login_save(struct env *env, const char *dir, const struct join_rep
     } files[] = {{DATA_FILE_AUTHORITY_CERTIFICATE, reply->authority_certificate},
         {DATA_FILE_NODE_KEY, key}, {DATA_FILE_API_SERVERS, reply->addresses},
         {DATA_FILE_NODE_CERTIFICATE, reply->certificate}};
-    enum err err = node_settings_forget(env, dir, error);
 
-    if (err == ERR_OK) {
-        err = incarnation_file_reset(env, dir, error);
+    TRY(node_settings_forget(env, dir, error));
+    TRY(incarnation_file_reset(env, dir, error));
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        TRY(data_dir_write(env, dir, files[i].file, files[i].content, error));
     }
-    for (size_t i = 0; i < sizeof files / sizeof files[0] && err == ERR_OK; i++) {
-        err = data_dir_write(env, dir, files[i].file, files[i].content, error);
-    }
-    return err;
+    return ERR_OK;
 }
 
 void node_login_deinit(struct node_login *login)

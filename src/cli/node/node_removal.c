@@ -12,6 +12,7 @@
 #include "agent/volumes/volumes_host.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/node/node_settings.h"
 
 enum { POLL_MS = 50 };
@@ -52,29 +53,13 @@ static void on_timer_expired(void *data)
 static enum err remove_pods(struct removal *removal, const struct engine_options *engine,
     const struct bridge_linux_options *bridge, struct error *error)
 {
-    enum err err = env_timer_create(removal->env, on_timer_expired, removal, &removal->timer);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = runtime_oci_create(removal->env, engine, &removal->runtime, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = bridge_linux_create(removal->env, bridge, &removal->network, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = volumes_host_create(removal->env, engine->dir, &removal->volumes, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(removal->env, on_timer_expired, removal, &removal->timer));
+    TRY(runtime_oci_create(removal->env, engine, &removal->runtime, error));
+    TRY(bridge_linux_create(removal->env, bridge, &removal->network, error));
+    TRY(volumes_host_create(removal->env, engine->dir, &removal->volumes, error));
     removal->volumes->source.is_node_removed = true;
-    err = orphans_create(NULL, removal->runtime, removal->network, removal->volumes, on_listed,
-        removal, &removal->orphans);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(orphans_create(NULL, removal->runtime, removal->network, removal->volumes, on_listed,
+        removal, &removal->orphans));
     env_posix_run(removal->env);
     return orphans_failures(removal->orphans) == 0
                ? ERR_OK
@@ -102,9 +87,9 @@ static void close_parts(struct removal *removal)
 static enum err remove_cgroup(const char *parent, struct error *error)
 {
     AUTO(cgroup_destroy) struct cgroup *cgroup = NULL;
-    enum err err = cgroup_create(parent, &cgroup, error);
 
-    return err == ERR_OK ? cgroup_remove_all(cgroup, error) : err;
+    TRY(cgroup_create(parent, &cgroup, error));
+    return cgroup_remove_all(cgroup, error);
 }
 
 static void remove_log_links(const struct engine_options *engine)
@@ -137,22 +122,11 @@ enum err node_removal_run(
     cluster_config_write_cidr(&settings.cluster, pod_ranges);
     err = remove_pods(&removal, &engine, &bridge, error);
     close_parts(&removal);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = bridge_linux_remove(env, &bridge, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(bridge_linux_remove(env, &bridge, error));
     dns_holder_linux_stop(options->dir);
-    err = dns_link_linux_remove(error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = remove_cgroup(engine.cgroup_parent, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(dns_link_linux_remove(error));
+    TRY(remove_cgroup(engine.cgroup_parent, error));
     remove_log_links(&engine);
     return ERR_OK;
 }

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/env_address.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/node/incarnation_file.h"
 #include "cli/node/node_login.h"
@@ -52,42 +53,30 @@ static enum err check_server(
     const struct api_ask ask = {.method = "GET", .target = "/api/v1/services?limit=1"};
     struct doc response;
     uint64_t seen = 0;
-    enum err err = node_login_init(&login, env, dir, error);
 
-    if (err == ERR_OK) {
-        err = incarnation_file_load(&incarnation, &options.incarnation, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(node_login_init(&login, env, dir, error));
+    TRY(incarnation_file_load(&incarnation, &options.incarnation, error));
     /* Compare the incarnations here: the client would only report an unreachable server. */
     options.incarnation = (struct api_incarnation){.on_raised = on_incarnation_seen, .data = &seen};
     options.tls = login.tls;
-    err = api_client_create(&options, &client);
-    if (err == ERR_OK) {
-        err = admin_api_request(env, client, ask, &arena, &response, error);
-    }
-    if (err == ERR_OK && seen < incarnation.newest) {
+    TRY(api_client_create(&options, &client));
+    TRY(admin_api_request(env, client, ask, &arena, &response, error));
+    if (seen < incarnation.newest) {
         return error_set(error, ERR_CONFLICT,
             "%s is a server from before the last restore or recovery, or has not caught up yet",
             address);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err reconnect(const char *dir, const char *address, struct error *error)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     char line[ENV_ADDRESS_MAX + 1];
-    enum err err = env_posix_create(&env);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_not_pinned(env, dir, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_posix_create(&env));
+    TRY(check_not_pinned(env, dir, error));
     err = check_server(env, dir, address, error);
     if (err != ERR_OK) {
         error_prefix(error, "nothing was changed");

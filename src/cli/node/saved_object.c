@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/tree.h"
 
 enum { RETRY_MS = 5000, ARENA_MAX = 1 << 20, QUERY_MAX = 320 };
@@ -132,7 +133,7 @@ enum err saved_object_load(
     struct env *env, const char *dir, enum data_file file, struct arena *arena, struct doc *out_doc)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = data_dir_read(env, dir, file, &text, NULL);
 
-    return err == ERR_OK ? doc_json_decode(buffer_bytes(&text), arena, out_doc, NULL) : err;
+    TRY(data_dir_read(env, dir, file, &text, NULL));
+    return doc_json_decode(buffer_bytes(&text), arena, out_doc, NULL);
 }

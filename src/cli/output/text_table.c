@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/shown_text.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum { CELL_MAX = 1024, GAP = 2, INDENT = 4, WRAPPED_MIN = 30 };
 
@@ -27,7 +28,9 @@ void text_table_deinit(struct text_table *table)
 
 static void append(struct text_table *table, const char *byte)
 {
-    table->err = table->err == ERR_OK ? buffer_append(&table->text, byte, 1) : table->err;
+    if (table->err == ERR_OK) {
+        table->err = buffer_append(&table->text, byte, 1);
+    }
 }
 
 /* Count UTF-8 characters, assuming that each is one column wide. */
@@ -226,10 +229,10 @@ enum err text_table_write_styled(
 enum err text_table_print(const struct text_table *table)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_TABLE_SIZE_MAX};
-    enum err err = text_table_write_styled(table, terminal_style_of(stdout), &text);
 
-    if (err == ERR_OK && text.size > 0) {
+    TRY(text_table_write_styled(table, terminal_style_of(stdout), &text));
+    if (text.size > 0) {
         (void)printf("%.*s", TEXT_OF(buffer_bytes(&text)));
     }
-    return err;
+    return ERR_OK;
 }

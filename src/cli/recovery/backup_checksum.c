@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/try.h"
+
 enum { PAGE = 4096, MAGIC_SIZE = 16 };
 
 /* The trailer holds this magic string, the data size, the hash, and a key ID or zeros. */
@@ -45,10 +47,8 @@ enum err backup_checksum_add(struct backup_checksum *checksum, struct bytes byte
     while (bytes.size > 0) {
         size_t room = BACKUP_CHECKSUM_BLOCK - checksum->block.size;
         size_t size = bytes.size < room ? bytes.size : room;
-        enum err err = buffer_append(&checksum->block, bytes.base, size);
-        if (err != ERR_OK) {
-            return err;
-        }
+
+        TRY(buffer_append(&checksum->block, bytes.base, size));
         checksum->size += size;
         bytes = bytes_of(bytes.base + size, bytes.size - size);
         if (checksum->block.size == BACKUP_CHECKSUM_BLOCK) {

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/try.h"
+
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 #define RETENTION_MS_DEFAULT (365 * DAY_MS)
 
@@ -94,21 +96,12 @@ enum err backup_flags_server(
 {
     struct backup_settings settings = {.retention_ms = RETENTION_MS_DEFAULT, .snapshot_ms = DAY_MS};
     bool has_destination = arguments->backup_to != NULL;
-    enum err err = backup_flags_store(arguments, arguments->backup_to, &settings.store, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_duration("--backup-retention", arguments->backup_retention, has_destination,
-        &settings.retention_ms, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_duration("--backup-snapshot-interval", arguments->backup_snapshot_interval,
-        has_destination, &settings.snapshot_ms, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_flags_store(arguments, arguments->backup_to, &settings.store, error));
+    TRY(read_duration("--backup-retention", arguments->backup_retention, has_destination,
+        &settings.retention_ms, error));
+    TRY(read_duration("--backup-snapshot-interval", arguments->backup_snapshot_interval,
+        has_destination, &settings.snapshot_ms, error));
     *out_settings = settings;
     return ERR_OK;
 }

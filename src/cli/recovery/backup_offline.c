@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/recovery/backup_checksum.h"
 #include "cli/recovery/backup_verify.h"
 #include "cli/recovery/snapshot_ca.h"
@@ -34,16 +35,12 @@ static enum err flush(struct appending *appending)
 static enum err add_entry(void *data, const struct archive_entry *entry, bool is_committed)
 {
     struct appending *appending = data;
-    enum err err;
 
     (void)is_committed;
     if (appending->run != NULL && run_append(appending->run, &entry->entry) == ERR_OK) {
         return ERR_OK;
     }
-    err = flush(appending);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(flush(appending));
     appending->run = run_create(0);
     if (appending->run == NULL) {
         return ERR_NO_MEMORY;
@@ -56,11 +53,9 @@ static enum err add_entry(void *data, const struct archive_entry *entry, bool is
 static enum err append_journal(struct data_log *log, const char *dir, struct error *error)
 {
     struct appending appending = {.ops = log->ops};
-    enum err err = log->ops->open(log->env, dir, false, &appending.copy, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(log->ops->open(log->env, dir, false, &appending.copy, error));
     err = data_log_read(log, log->mark.index + 1, UINT64_MAX, add_entry, &appending, error);
     if (err == ERR_OK) {
         err = flush(&appending);
@@ -77,20 +72,17 @@ static enum err append_checksum(struct env_file *file, struct backup_checksum *c
     uint8_t trailer[BACKUP_CHECKSUM_SIZE];
     struct bytes part = bytes_of(trailer, sizeof trailer);
     size_t size = BACKUP_CHECKSUM_BLOCK;
-    enum err err = base == NULL ? ERR_NO_MEMORY : ERR_OK;
 
-    while (err == ERR_OK && size == BACKUP_CHECKSUM_BLOCK) {
-        err = env_file_read(file, checksum->size, base, BACKUP_CHECKSUM_BLOCK, &size);
-        if (err == ERR_OK) {
-            err = backup_checksum_add(checksum, bytes_of(base, size));
-        }
+    if (base == NULL) {
+        return ERR_NO_MEMORY;
     }
-    if (err != ERR_OK) {
-        return err;
+    while (size == BACKUP_CHECKSUM_BLOCK) {
+        TRY(env_file_read(file, checksum->size, base, BACKUP_CHECKSUM_BLOCK, &size));
+        TRY(backup_checksum_add(checksum, bytes_of(base, size)));
     }
     backup_checksum_write(checksum, trailer);
-    err = env_file_write(file, checksum->size, &part, 1);
-    return err == ERR_OK ? env_file_sync(file) : err;
+    TRY(env_file_write(file, checksum->size, &part, 1));
+    return env_file_sync(file);
 }
 
 enum err backup_offline_finish(struct env *env, const char *path,
@@ -98,11 +90,9 @@ enum err backup_offline_finish(struct env *env, const char *path,
 {
     AUTO(env_file_close) struct env_file *file = NULL;
     AUTO(backup_checksum_deinit) struct backup_checksum checksum = {0};
-    enum err err = env_file_open(env, path, 0, &file, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_file_open(env, path, 0, &file, error));
     backup_checksum_init(&checksum);
     memcpy(checksum.key, key_id, SEAL_ID_SIZE);
     err = append_checksum(file, &checksum);
@@ -127,27 +117,14 @@ static enum err build(struct data_log *log, const char *dir, const char *path, b
     enum err err = env_path_check_room(log->env, dir, log->stat.used_bytes, error);
 
     snprintf(copy, sizeof copy, "%s/archive", dir);
-    if (err != ERR_OK) {
-        return err;
+    TRY(err);
+    TRY(log->ops->backup(log->archive, copy, error));
+    TRY(append_journal(log, dir, error));
+    TRY(backup_verify_file(log->env, copy, error));
+    if (with_ca) {
+        TRY(snapshot_ca_append(log->env, log->dir, copy, error));
     }
-    err = log->ops->backup(log->archive, copy, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = append_journal(log, dir, error);
-    if (err == ERR_OK) {
-        err = backup_verify_file(log->env, copy, error);
-    }
-    if (err == ERR_OK && with_ca) {
-        err = snapshot_ca_append(log->env, log->dir, copy, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_offline_finish(log->env, copy, key_id, out_size, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_offline_finish(log->env, copy, key_id, out_size, error));
     return data_dir_rename(log->env, copy, path, error);
 }
 

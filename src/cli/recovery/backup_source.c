@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/progress.h"
 #include "cli/recovery/backup_flags.h"
 #include "log/log_cursor.h"
@@ -19,11 +20,9 @@ enum { RETRIES = 8 };
 static enum err read_key(struct backup_source *source, const char *path, struct error *error)
 {
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = key_file_read(source->env, path, &text, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(key_file_read(source->env, path, &text, error));
     err = backup_key_decode(buffer_bytes(&text), &source->key, error);
     if (err != ERR_OK) {
         error_prefix(error, "%s", path);
@@ -73,7 +72,6 @@ enum err backup_source_open(struct backup_source *source, struct env *env,
     const struct arguments *arguments, struct error *error)
 {
     struct backup_store_options options;
-    enum err err;
 
     *source = (struct backup_source){.env = env, .url = arguments->operands[0]};
     if (arguments->timeline != NULL &&
@@ -81,25 +79,13 @@ enum err backup_source_open(struct backup_source *source, struct env *env,
         return error_set(error, ERR_INVALID,
             "--timeline: \"%s\" is not an ID from reckon backup list", arguments->timeline);
     }
-    err = backup_flags_store(arguments, source->url, &options, error);
+    TRY(backup_flags_store(arguments, source->url, &options, error));
     options.retries = RETRIES;
-    if (err != ERR_OK) {
-        return err;
-    }
     if (arguments->backup_key != NULL) {
-        err = read_key(source, arguments->backup_key, error);
+        TRY(read_key(source, arguments->backup_key, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_store_open(env, &options, NULL, &source->store, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_catalog_load(&source->catalog, source->store, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_store_open(env, &options, NULL, &source->store, error));
+    TRY(backup_catalog_load(&source->catalog, source->store, error));
     if ((source->catalog.owners_count == 0 || source->catalog.count == 0) &&
         backup_store_is_s3(source->url)) {
         try_deleted(source);
@@ -177,33 +163,30 @@ enum err backup_source_read(struct backup_source *source, const struct backup_na
 enum err backup_source_snapshot(struct backup_source *source, const struct backup_name *name,
     struct buffer *storage, struct backup_snapshot *out_snapshot, struct error *error)
 {
-    enum err err = backup_source_read(source, name, storage, error);
-
-    if (err == ERR_OK && (backup_snapshot_decode(buffer_bytes(storage), out_snapshot) != ERR_OK ||
-                             out_snapshot->image.index != name->index ||
-                             backup_link(&out_snapshot->image.chain) != name->link)) {
+    TRY(backup_source_read(source, name, storage, error));
+    if (backup_snapshot_decode(buffer_bytes(storage), out_snapshot) != ERR_OK ||
+        out_snapshot->image.index != name->index ||
+        backup_link(&out_snapshot->image.chain) != name->link) {
         return fail(source, name, "is not a valid snapshot", error);
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err backup_source_parts(struct backup_source *source, const struct backup_name *name,
     uint64_t size, backup_part_fn on_part, void *data, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
-    enum err err = ERR_OK;
 
-    for (uint64_t i = 0; err == ERR_OK && i < name->number; i++) {
+    for (uint64_t i = 0; i < name->number; i++) {
         const struct backup_name part = backup_name_part(name, i);
 
-        err = backup_source_read(source, &part, &content, error);
+        TRY(backup_source_read(source, &part, &content, error));
         size -= content.size;
-        if (err == ERR_OK && on_part != NULL) {
-            err = on_part(data, buffer_bytes(&content));
+        if (on_part != NULL) {
+            TRY(on_part(data, buffer_bytes(&content)));
         }
     }
-    return err == ERR_OK && size != 0 ? fail(source, name, "has parts of a wrong size", error)
-                                      : err;
+    return size != 0 ? fail(source, name, "has parts of a wrong size", error) : ERR_OK;
 }
 
 enum err backup_source_hashes(struct backup_source *source, const struct backup_name *name,
@@ -277,7 +260,6 @@ static enum err visit(void *data, const struct archive_entry *entry)
 {
     struct walk *walk = data;
     const char *problem;
-    enum err err;
 
     if (entry->index <= walk->mark->index || entry->index > walk->segment.last ||
         entry->index > walk->last) {
@@ -291,14 +273,14 @@ static enum err visit(void *data, const struct archive_entry *entry)
         return error_set(walk->error, ERR_CORRUPT, "%s/%s: entry %" PRIu64 " %s", walk->source->url,
             text, entry->index, problem);
     }
-    err = walk->on_entry != NULL ? walk->on_entry(walk->data, entry) : ERR_OK;
-    if (err == ERR_OK) {
-        *walk->mark = (struct archive_mark){.index = entry->index,
-            .term = entry->entry.term,
-            .chain = entry->chain,
-            .revision_next = entry->revision + entry->operations};
+    if (walk->on_entry != NULL) {
+        TRY(walk->on_entry(walk->data, entry));
     }
-    return err;
+    *walk->mark = (struct archive_mark){.index = entry->index,
+        .term = entry->entry.term,
+        .chain = entry->chain,
+        .revision_next = entry->revision + entry->operations};
+    return ERR_OK;
 }
 
 /* Of the segments that contain the next entry, take the one that reaches furthest. */
@@ -326,13 +308,8 @@ static enum err list_again(struct walk *walk)
     enum err err = backup_catalog_load(&source->catalog, source->store, walk->error);
 
     walk->next_segment = walk->next_snapshot = 0;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_source_select(source, source->timeline, walk->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(backup_source_select(source, source->timeline, walk->error));
     return was_salvaged ? backup_source_skip_damaged(source, walk->error) : ERR_OK;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/progress.h"
 #include "cli/recovery/backup_source.h"
 #include "security/pki.h"
@@ -68,14 +69,12 @@ static enum err check(
 {
     AUTO(pki_secret_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
     struct backup_snapshot snapshot;
-    enum err err;
 
     if (name->kind == BACKUP_LOG) {
         return backup_source_read(source, name, &content, error);
     }
-    err = backup_source_snapshot(source, name, &content, &snapshot, error);
-    return err == ERR_OK ? backup_source_parts(source, name, snapshot.image.size, NULL, NULL, error)
-                         : err;
+    TRY(backup_source_snapshot(source, name, &content, &snapshot, error));
+    return backup_source_parts(source, name, snapshot.image.size, NULL, NULL, error);
 }
 
 /* Remove damaged files from `source->history`, with a warning for each. A warning equal to

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/recovery/stopped_server.h"
 #include "log/archive_lmdb.h"
 #include "log/archive_lmdb_env.h"
@@ -53,11 +54,9 @@ static enum err verify_entries(struct archive *archive, struct error *error)
 enum err backup_verify_records(struct archive *archive, struct error *error)
 {
     struct archive_scrub scrub = {0};
-    enum err err = verify_entries(archive, error);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(verify_entries(archive, error));
     while (err == ERR_OK && !scrub.is_done) {
         err = ops->scrub(archive, SCRUBBER_STEP, &scrub);
         if (scrub.repaired[0] != '\0') {
@@ -123,5 +122,6 @@ enum err backup_verify_foreign(struct env *env, const char *path, struct error *
         err = data_dir_rename(env, moved, path, error);
     }
     (void)!data_dir_remove(env, dir, NULL);
-    return err == ERR_OK ? verified : err;
+    TRY(err);
+    return verified;
 }

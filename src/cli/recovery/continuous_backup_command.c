@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/output/text_table.h"
 #include "cli/recovery/backup_flags.h"
 #include "cli/recovery/backup_source.h"
@@ -32,23 +33,11 @@ static enum err print_key(const char *data, struct error *error)
     AUTO(pki_secret_deinit) struct buffer authority = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(seal_key_destroy) struct seal_key *key = NULL;
-    enum err err = env_posix_create(&env);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = data_dir_read(env, data, DATA_FILE_AUTHORITY_KEY, &authority, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_key_derive(buffer_bytes(&authority), &key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_key_encode(key, &text);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_posix_create(&env));
+    TRY(data_dir_read(env, data, DATA_FILE_AUTHORITY_KEY, &authority, error));
+    TRY(backup_key_derive(buffer_bytes(&authority), &key, error));
+    TRY(backup_key_encode(key, &text));
     printf("%.*s", (int)text.size, (const char *)text.base);
     return ERR_OK;
 }
@@ -190,15 +179,12 @@ static enum err verify_snapshot(struct backup_source *source, const struct backu
     AUTO(pki_secret_deinit) struct buffer storage = {.size_max = BACKUP_OBJECT_MAX};
     struct backup_snapshot snapshot;
     const struct archive_image *image = &snapshot.image;
-    enum err err = backup_source_snapshot(source, name, &storage, &snapshot, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_source_snapshot(source, name, &storage, &snapshot, error));
     *out_mark =
         (struct archive_mark){image->index, image->term, image->chain, image->revision_next};
-    err = backup_source_parts(source, name, image->size, NULL, NULL, error);
-    return err == ERR_OK ? backup_source_hashes(source, name, NULL, NULL, error) : err;
+    TRY(backup_source_parts(source, name, image->size, NULL, NULL, error));
+    return backup_source_hashes(source, name, NULL, NULL, error);
 }
 
 static enum err collect_erased(void *indices, const struct archive_entry *entry)
@@ -248,30 +234,23 @@ static enum err verify_range(struct backup_source *source, const struct backup_r
     uint64_t base = range->base.index;
     char timeline[BACKUP_TIMELINE_SIZE];
     size_t snapshots = 0;
-    enum err err = ERR_OK;
 
     for (size_t i = 0; i < history->snapshots_count; i++) {
         uint64_t index = history->snapshots[i].index;
 
         base = index > base && index <= skipped ? index : base;
     }
-    for (size_t i = 0; err == ERR_OK && i < history->snapshots_count; i++) {
+    for (size_t i = 0; i < history->snapshots_count; i++) {
         const struct backup_name *name = &history->snapshots[i];
 
         if (name->index >= base && name->index <= range->end.index) {
-            err = verify_snapshot(source, name, name->index == base ? &mark : &position, error);
+            TRY(verify_snapshot(source, name, name->index == base ? &mark : &position, error));
             snapshots++;
         }
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_source_walk(source, &mark, range->end.index, collect_erased, &erased, error);
-    if (err == ERR_OK && erased.size > 0) {
-        err = check_replacements(source, &erased, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(backup_source_walk(source, &mark, range->end.index, collect_erased, &erased, error));
+    if (erased.size > 0) {
+        TRY(check_replacements(source, &erased, error));
     }
     backup_timeline_write(source->timeline, timeline);
     printf("timeline %s: verified %zu snapshots and %" PRIu64 " entries, up to revision %" PRIu64
@@ -306,25 +285,25 @@ static enum err verify_timeline(
         printf("timeline %s: %s\n", timeline, gap.text);
         *has_gaps = true;
     }
-    for (size_t i = 0; err == ERR_OK && i < source->catalog.count; i++) {
+    TRY(err);
+    for (size_t i = 0; i < source->catalog.count; i++) {
         const struct backup_name *name = &source->catalog.names[i];
 
         if (name->kind == BACKUP_REDACTION && name->timeline == source->timeline) {
-            err = backup_source_read(source, name, &content, error);
+            TRY(backup_source_read(source, name, &content, error));
         }
     }
-    while (err == ERR_OK && backup_history_next(&source->history, &range)) {
+    while (backup_history_next(&source->history, &range)) {
         if (range.end.index < skipped || range.end.index == start.index) {
             continue;
         }
-        err = verify_range(source, &range, skipped, error);
-        if (err == ERR_OK && range.has_gap &&
-            backup_source_report_gap(source, &range, &gap) != ERR_OK) {
+        TRY(verify_range(source, &range, skipped, error));
+        if (range.has_gap && backup_source_report_gap(source, &range, &gap) != ERR_OK) {
             printf("timeline %s: %s\n", timeline, gap.text);
             *has_gaps = true;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err verify(struct backup_source *source, const struct when *since, struct error *error)
@@ -362,7 +341,9 @@ enum exit_code run_backup_verify(const struct arguments *arguments)
         return finish("backup verify", err, &error);
     }
     err = backup_source_open(&source, env, arguments, &error);
-    err = err == ERR_OK ? verify(&source, arguments->period != NULL ? &since : NULL, &error) : err;
+    if (err == ERR_OK) {
+        err = verify(&source, arguments->period != NULL ? &since : NULL, &error);
+    }
     if (err == ERR_CORRUPT && source.timeline != 0 &&
         backup_source_select(&source,
             source.wanted != 0 ? source.wanted : backup_catalog_timeline(&source.catalog, NULL),

@@ -2,6 +2,7 @@
 #include "cli/recovery/initial_state.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/snapshots/snapshot_writer.h"
 #include "log/archive_lmdb.h"
 #include "log/members.h"
@@ -23,34 +24,21 @@ static enum err begin_raft_snapshot(struct archive *archive)
     AUTO(recent_destroy) struct recent *recent = NULL;
     AUTO(recent_image_destroy) struct recent_image *image = NULL;
     uint8_t size[8];
-    enum err err = recent_create(&recent);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = recent_image_create(recent, &image);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(recent_create(&recent));
+    TRY(recent_image_create(recent, &image));
     bytes_put_u64(size, recent_image_size(image));
-    err = buffer_append(&header, size, sizeof size);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = recent_image_next(image, &header);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = archive_lmdb_ops.image_begin(archive);
-    return err == ERR_OK ? archive_lmdb_ops.image_append(archive, buffer_bytes(&header)) : err;
+    TRY(buffer_append(&header, size, sizeof size));
+    TRY(recent_image_next(image, &header));
+    TRY(archive_lmdb_ops.image_begin(archive));
+    return archive_lmdb_ops.image_append(archive, buffer_bytes(&header));
 }
 
 enum err initial_state_feed(
     struct initial_state *installing, struct bytes chunk, struct error *error)
 {
-    enum err err = image_reader_feed(installing->reader, chunk, error);
-
-    return err == ERR_OK ? archive_lmdb_ops.image_append(installing->archive, chunk) : err;
+    TRY(image_reader_feed(installing->reader, chunk, error));
+    return archive_lmdb_ops.image_append(installing->archive, chunk);
 }
 
 /* Store a historical snapshot too: history queries need it once the Raft snapshot is replaced. */
@@ -59,12 +47,12 @@ static enum err write_historical_snapshot(
 {
     AUTO(snapshot_writer_draft_deinit) struct snapshot_writer_draft draft = {0};
     bool is_done = false;
-    enum err err = snapshot_writer_begin(&draft, view, time_ms);
 
-    while (err == ERR_OK && !is_done) {
-        err = snapshot_writer_store(&draft, &archive_lmdb_ops, archive, &is_done);
+    TRY(snapshot_writer_begin(&draft, view, time_ms));
+    while (!is_done) {
+        TRY(snapshot_writer_store(&draft, &archive_lmdb_ops, archive, &is_done));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Finish validating the snapshot, and commit it as the start of the log. */
@@ -77,26 +65,16 @@ static enum err commit_raft_snapshot(struct initial_state *installing,
     const struct journal_position no_journal = {0};
     struct members members = {0};
     struct archive_image image = {.term = 1};
-    enum err err = image_reader_finish(installing->reader, &map, &installing->stat, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = members_add(&members, SERVER_ID, options->address, true);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(image_reader_finish(installing->reader, &map, &installing->stat, error));
+    TRY(members_add(&members, SERVER_ID, options->address, true));
     err = members_encode(&members, &configuration);
     image.index = image.configuration_index = installing->stat.index;
     image.revision_next = installing->stat.revision + 1;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = archive_lmdb_ops.image_commit(
-        installing->archive, &image, buffer_bytes(&configuration), true, &no_journal);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(archive_lmdb_ops.image_commit(
+        installing->archive, &image, buffer_bytes(&configuration), true, &no_journal));
     view = view_create(&map, NULL, NULL, &installing->stat);
     return write_historical_snapshot(installing->archive, view, options->time_ms);
 }
@@ -105,25 +83,12 @@ static enum err fill_archive(struct initial_state *installing,
     const struct initial_state_options *options, struct error *error)
 {
     struct archive_identity identity = {.server_id = SERVER_ID};
-    enum err err =
-        archive_lmdb_ops.open(options->env, options->dir, false, &installing->archive, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(archive_lmdb_ops.open(options->env, options->dir, false, &installing->archive, error));
     memcpy(identity.cluster_id, options->cluster_id, sizeof identity.cluster_id);
-    err = archive_lmdb_ops.set_identity(installing->archive, &identity);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = begin_raft_snapshot(installing->archive);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = options->on_feed(options->data, installing, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(archive_lmdb_ops.set_identity(installing->archive, &identity));
+    TRY(begin_raft_snapshot(installing->archive));
+    TRY(options->on_feed(options->data, installing, error));
     return commit_raft_snapshot(installing, options, error);
 }
 
@@ -157,7 +122,9 @@ enum err initial_state_feed_view(void *data, struct initial_state *installing, s
         if (chunk.size == 0) {
             break;
         }
-        err = err == ERR_OK ? initial_state_feed(installing, buffer_bytes(&chunk), error) : err;
+        if (err == ERR_OK) {
+            err = initial_state_feed(installing, buffer_bytes(&chunk), error);
+        }
     }
     image_writer_destroy(&writer);
     return err;

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "log/client.h"
 #include "server/ca_rotation.h"
 #include "server/join_record.h"
@@ -83,19 +84,16 @@ static enum err set_server(
     enum err err = join_record_encode_server(&server, &record);
 
     snprintf(reason, sizeof reason, "the server was removed by %s", lockout->command);
-    if (err == ERR_OK && is_removed) {
-        err = revocation_encode(env_wall_ms(lockout->env), reason, &revocation);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(err);
+    if (is_removed) {
+        TRY(revocation_encode(env_wall_ms(lockout->env), reason, &revocation));
     }
     join_record_name_server(id, name);
     credential_name_server(id, credential);
-    err = add_operation(lockout, object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", name),
-        buffer_bytes(&record));
-    return err == ERR_OK ? add_operation(lockout, revocation_key(bytes_of_string(credential)),
-                               buffer_bytes(&revocation))
-                         : err;
+    TRY(add_operation(lockout, object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", name),
+        buffer_bytes(&record)));
+    return add_operation(
+        lockout, revocation_key(bytes_of_string(credential)), buffer_bytes(&revocation));
 }
 
 static void list_servers(const struct view *view, struct view_list *list)
@@ -117,10 +115,9 @@ static enum err remove_joining(struct lockout *lockout, const struct lockout_opt
 {
     struct view_list list;
     const struct object *object;
-    enum err err = ERR_OK;
 
     list_servers(options->view, &list);
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    while ((object = view_list_next(&list)) != NULL) {
         struct join_server record;
         uint64_t id;
 
@@ -128,18 +125,18 @@ static enum err remove_joining(struct lockout *lockout, const struct lockout_opt
             members_find(options->members, id) == NULL &&
             join_record_decode_server(object_body(object), &record) == ERR_OK &&
             !record.is_removed) {
-            err = set_server(lockout, id, record.address, true);
+            TRY(set_server(lockout, id, record.address, true));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err raise_incarnation(struct lockout *lockout)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
-    enum err err = incarnation_encode_next(lockout->view, env_wall_ms(lockout->env), &body);
 
-    return err == ERR_OK ? add_operation(lockout, incarnation_key(), buffer_bytes(&body)) : err;
+    TRY(incarnation_encode_next(lockout->view, env_wall_ms(lockout->env), &body));
+    return add_operation(lockout, incarnation_key(), buffer_bytes(&body));
 }
 
 /* This comes last, and leaves the tokens that do not fit into the entry. They admit nobody. */
@@ -148,27 +145,21 @@ static enum err delete_tokens(struct lockout *lockout, const char *resource)
     const struct object *object;
     struct object_key key;
     struct view_list list;
-    enum err err = view_list_resource(&list, lockout->view, bytes_of_string(JOIN_RECORD_GROUP),
-        bytes_of_string(resource), VIEW_ALL_NAMESPACES);
 
-    while (err == ERR_OK && lockout->count < OPERATIONS_MAX &&
-           (object = view_list_next(&list)) != NULL) {
-        err = object_key_decode(object_key_encoded(object), &key);
-        if (err == ERR_OK) {
-            err = add_operation(lockout, key, bytes_of(NULL, 0));
-        }
+    TRY(view_list_resource(&list, lockout->view, bytes_of_string(JOIN_RECORD_GROUP),
+        bytes_of_string(resource), VIEW_ALL_NAMESPACES));
+    while (lockout->count < OPERATIONS_MAX && (object = view_list_next(&list)) != NULL) {
+        TRY(object_key_decode(object_key_encoded(object), &key));
+        TRY(add_operation(lockout, key, bytes_of(NULL, 0)));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err forget_former_ca(struct lockout *lockout)
 {
-    enum err err = add_operation(lockout, ca_rotation_key(), bytes_of(NULL, 0));
-
-    if (err == ERR_OK) {
-        err = delete_tokens(lockout, JOIN_RECORD_TOKENS);
-    }
-    return err == ERR_OK ? delete_tokens(lockout, JOIN_RECORD_NODE_TOKENS) : err;
+    TRY(add_operation(lockout, ca_rotation_key(), bytes_of(NULL, 0)));
+    TRY(delete_tokens(lockout, JOIN_RECORD_TOKENS));
+    return delete_tokens(lockout, JOIN_RECORD_NODE_TOKENS);
 }
 
 static enum err encode_header(const struct lockout_options *options, uint32_t operations,
@@ -193,52 +184,33 @@ enum err lockout_encode(
     AUTO(lockout_deinit)
     struct lockout lockout = {
         .env = options->env, .view = options->view, .command = options->command};
-    enum err err = ERR_OK;
 
     arena_init(&lockout.arena, (size_t)OPERATIONS_MAX * BODY_MAX);
     if (options->timeline.size > 0) {
-        err = add_operation(&lockout, timeline_key(), options->timeline);
+        TRY(add_operation(&lockout, timeline_key(), options->timeline));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = set_server(&lockout, options->server_id, bytes_of_string(options->address), false);
-    for (uint32_t i = 0; err == ERR_OK && i < options->members->count; i++) {
+    TRY(set_server(&lockout, options->server_id, bytes_of_string(options->address), false));
+    for (uint32_t i = 0; i < options->members->count; i++) {
         const struct member *member = &options->members->items[i];
 
         if (member->id != options->server_id) {
-            err = set_server(&lockout, member->id, bytes_of_string(member->address), true);
+            TRY(set_server(&lockout, member->id, bytes_of_string(member->address), true));
         }
     }
-    if (err != ERR_OK) {
-        return err;
+    TRY(remove_joining(&lockout, options));
+    TRY(raise_incarnation(&lockout));
+    if (options->has_new_ca) {
+        TRY(forget_former_ca(&lockout));
     }
-    err = remove_joining(&lockout, options);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = raise_incarnation(&lockout);
-    if (err == ERR_OK && options->has_new_ca) {
-        err = forget_former_ca(&lockout);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = join_record_encode_body(lockout.env, lockout.operations, lockout.count, out_body);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(join_record_encode_body(lockout.env, lockout.operations, lockout.count, out_body));
     return encode_header(options, lockout.count, buffer_bytes(out_body), out_header);
 }
 
 enum err lockout_encode_skip(
     const struct lockout_options *options, struct buffer *out_header, struct buffer *out_body)
 {
-    enum err err = join_record_encode_body(options->env, NULL, 0, out_body);
-
-    return err == ERR_OK
-               ? encode_header(options, ENTRY_OPERATIONS_MAX, buffer_bytes(out_body), out_header)
-               : err;
+    TRY(join_record_encode_body(options->env, NULL, 0, out_body));
+    return encode_header(options, ENTRY_OPERATIONS_MAX, buffer_bytes(out_body), out_header);
 }
 
 uint64_t lockout_unused_id(

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/console_proof.h"
 #include "cli/output/text_table.h"
 #include "server/proofs/prover_fetcher.h"
@@ -192,7 +193,6 @@ static enum err ask_inventory(struct console *console, const struct status_recor
     AUTO(console_close) struct console other = {0};
     struct arguments arguments = *console->arguments;
     struct error ignored = {0};
-    enum err err;
 
     out->size_max = REPLY_PAYLOAD_MAX;
     if (member->id == asked->replica.id) {
@@ -200,8 +200,8 @@ static enum err ask_inventory(struct console *console, const struct status_recor
     }
     arguments.server = member->address;
     arguments.timeout = MEMBER_TIMEOUT_S;
-    err = console_open(&other, &arguments, &ignored);
-    return err == ERR_OK ? console_proof_fetch(&other, path, out, &ignored) : err;
+    TRY(console_open(&other, &arguments, &ignored));
+    return console_proof_fetch(&other, path, out, &ignored);
 }
 
 static bool has_hashes(struct console *console, const struct status_record *asked,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/recovery/restore_marker.h"
 #include "log/archive_lmdb.h"
 #include "log/members.h"
@@ -18,13 +19,11 @@ static enum err append_members(struct run *run, uint64_t id, const char *address
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = ARCHIVE_CONFIGURATION_MAX};
     struct entry entry = {.term = term, .type = ENTRY_CONFIGURATION};
     struct members members = {0};
-    enum err err = members_add(&members, id, address, true);
 
-    if (err == ERR_OK) {
-        err = members_encode(&members, &encoded);
-    }
+    TRY(members_add(&members, id, address, true));
+    TRY(members_encode(&members, &encoded));
     entry.body = buffer_bytes(&encoded);
-    return err == ERR_OK ? run_append(run, &entry) : err;
+    return run_append(run, &entry);
 }
 
 enum err new_cluster_write_members(struct store *store, const struct store_start *start,
@@ -59,25 +58,15 @@ static enum err make_certificates(const struct new_cluster_options *cluster, con
         .authority = &authority,
         .server_id = identity->server_id,
         .address = cluster->address};
-    enum err err;
 
     authority_init(&authority, identity->cluster_id);
-    err = cluster->keeps_ca          ? authority_load(env, dir, &authority, error)
-          : cluster->pki_dir != NULL ? adopted_keys_load(env, cluster->pki_dir, &authority, error)
-                                     : authority_make(env, &authority, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cluster->keeps_ca          ? authority_load(env, dir, &authority, error)
+        : cluster->pki_dir != NULL ? adopted_keys_load(env, cluster->pki_dir, &authority, error)
+                                   : authority_make(env, &authority, error));
     if (!cluster->keeps_ca) {
-        err = authority_save(env, dir, &authority, error);
+        TRY(authority_save(env, dir, &authority, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = certificates_make_admin(env, dir, &authority, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(certificates_make_admin(env, dir, &authority, error));
     return certificates_make_server(&options, error);
 }
 
@@ -85,20 +74,13 @@ static enum err write_identity(const struct new_cluster_options *cluster, const 
     struct store *store, struct store_start *start, struct error *error)
 {
     char line[ENV_ADDRESS_MAX + 1];
-    enum err err;
 
     if (!start->has_identity) {
         return error_set(error, ERR_INVALID, "the backup has no cluster identity");
     }
-    err = make_certificates(cluster, dir, &start->identity, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(make_certificates(cluster, dir, &start->identity, error));
     snprintf(line, sizeof line, "%s\n", cluster->address);
-    err = data_dir_write(cluster->env, dir, DATA_FILE_ADDRESSES, bytes_of_string(line), error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_write(cluster->env, dir, DATA_FILE_ADDRESSES, bytes_of_string(line), error));
     return new_cluster_write_members(store, start, cluster->address, NULL, error);
 }
 
@@ -127,15 +109,8 @@ static enum err set_up(const struct new_cluster_options *cluster, const char *di
 static enum err fill(const struct new_cluster_options *options, const char *dir,
     struct new_cluster *out_cluster, struct error *error)
 {
-    enum err err = data_dir_make(options->env, dir, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = options->on_fill(options->data, options->env, dir, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_make(options->env, dir, error));
+    TRY(options->on_fill(options->data, options->env, dir, error));
     return set_up(options, dir, out_cluster, error);
 }
 
@@ -198,7 +173,8 @@ static enum err move_files(struct env *env, const char *from, const char *to, st
         return error_set(error, err, "%s: %s", from, err_text(err));
     }
     move_file(&move, "archive");
-    return move.err == ERR_OK ? data_dir_remove(env, from, error) : move.err;
+    TRY(move.err);
+    return data_dir_remove(env, from, error);
 }
 
 enum err new_cluster_make(
@@ -223,10 +199,7 @@ enum err new_cluster_make(
             exists ? INNER_STAGING : options->doing) >= (int)sizeof staging) {
         return error_set(error, ERR_INVALID, "%s: the path is too long", options->dir);
     }
-    err = data_dir_remove(env, staging, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_remove(env, staging, error));
     err = fill(options, staging, &cluster_info, error);
     if (err == ERR_OK) {
         err = (exists ? move_files : data_dir_rename)(env, staging, cluster_info.dir, error);

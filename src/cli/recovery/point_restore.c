@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/recovery/backup_flags.h"
 #include "cli/recovery/backup_source.h"
 #include "cli/recovery/lockout.h"
@@ -92,12 +93,8 @@ static enum err shorten_history(struct restoring *restoring, const char *text, s
 {
     const struct backup_name *base;
     struct when since;
-    enum err err =
-        backup_flags_when("--since", text, env_wall_ms(restoring->source.env), &since, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_flags_when("--since", text, env_wall_ms(restoring->source.env), &since, error));
     base = backup_history_snapshot(&restoring->source.history, &since);
     base = base != NULL && base->index > restoring->start.index ? &restoring->start : base;
     if (base != NULL && base->index > restoring->range.base.index) {
@@ -114,22 +111,13 @@ static enum err plan(
     uint64_t timeline =
         source->wanted != 0 ? source->wanted : backup_catalog_timeline(&source->catalog, target);
     const struct backup_name *start;
-    enum err err = backup_source_select(
-        source, timeline != 0 ? timeline : source->catalog.names[0].timeline, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_source_select(
+        source, timeline != 0 ? timeline : source->catalog.names[0].timeline, error));
     if (arguments->skip_damaged) {
-        err = backup_source_skip_damaged(source, error);
+        TRY(backup_source_skip_damaged(source, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_source_check_snapshots(source, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_source_check_snapshots(source, error));
     if (!backup_history_find(&source->history, target, &restoring->range) ||
         (target == NULL ? restoring->range.has_gap
                         : target->revision > restoring->range.end.revision)) {
@@ -152,23 +140,14 @@ static enum err store_snapshot(
     const struct journal_position none = {0};
     struct backup_snapshot snapshot;
     const struct archive_image *image = &snapshot.image;
-    enum err err = backup_source_snapshot(&restoring->source, name, &storage, &snapshot, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = ops->image_begin(restoring->archive);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_source_parts(&restoring->source, name, image->size, restore_redactions_append_part,
-        restoring->archive, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = ops->image_commit(restoring->archive, image, snapshot.configuration, is_base, &none);
-    if (err != ERR_OK || !is_base) {
-        return err;
+    TRY(backup_source_snapshot(&restoring->source, name, &storage, &snapshot, error));
+    TRY(ops->image_begin(restoring->archive));
+    TRY(backup_source_parts(&restoring->source, name, image->size, restore_redactions_append_part,
+        restoring->archive, error));
+    TRY(ops->image_commit(restoring->archive, image, snapshot.configuration, is_base, &none));
+    if (!is_base) {
+        return ERR_OK;
     }
     restoring->mark =
         (struct archive_mark){image->index, image->term, image->chain, image->revision_next};
@@ -185,28 +164,21 @@ static enum err store_base(struct restoring *restoring, struct error *error)
     AUTO(snapshot_writer_draft_deinit) struct snapshot_writer_draft draft = {0};
     const struct past_log log = {.ops = ops, .archive = restoring->archive};
     bool is_done = false;
-    enum err err = store_snapshot(restoring, &restoring->range.base, true, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = replay_create(false, &replay);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = replay_load_image(replay, &log);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(store_snapshot(restoring, &restoring->range.base, true, error));
+    TRY(replay_create(false, &replay));
+    TRY(replay_load_image(replay, &log));
     view = replay_view(replay);
     err = snapshot_writer_begin(&draft, view, restoring->range.base.time_ms);
     /* Use the Raft snapshot's index. The view's index is that of the last command entry, which can
      * be lower. */
     draft.head.index = restoring->mark.index;
-    while (err == ERR_OK && !is_done) {
-        err = snapshot_writer_store(&draft, ops, restoring->archive, &is_done);
+    TRY(err);
+    while (!is_done) {
+        TRY(snapshot_writer_store(&draft, ops, restoring->archive, &is_done));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Restore the CA and the Secret encryption keys. The server applies later CA rotations from the
@@ -218,14 +190,14 @@ static enum err store_files(struct restoring *restoring, const char *dir, struct
     const struct backup_name *name =
         restoring->start.index != 0 ? &restoring->start : &source->history.snapshots[0];
     struct backup_snapshot snapshot;
-    enum err err = backup_source_snapshot(source, name, &storage, &snapshot, error);
 
-    for (size_t i = 0; err == ERR_OK && i < BACKUP_FILES; i++) {
+    TRY(backup_source_snapshot(source, name, &storage, &snapshot, error));
+    for (size_t i = 0; i < BACKUP_FILES; i++) {
         if (snapshot.files[i].size > 0) {
-            err = data_dir_write(source->env, dir, backup_files[i], snapshot.files[i], error);
+            TRY(data_dir_write(source->env, dir, backup_files[i], snapshot.files[i], error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err record_rotation(
@@ -277,12 +249,13 @@ static enum err apply_rotation(struct restoring *restoring, const char *dir, str
 static enum err on_tile_read(void *data, const struct tree_tile *tile, struct bytes hashes)
 {
     struct restoring *restoring = data;
-    enum err err = tile->level == 0 ? ops->tree_mark(restoring->archive, tile->number) : ERR_OK;
 
-    return err == ERR_OK &&
-                   (tile->level == 1 || tile->number * MERKLE_SPAN < restoring->range.base.index)
+    if (tile->level == 0) {
+        TRY(ops->tree_mark(restoring->archive, tile->number));
+    }
+    return tile->level == 1 || tile->number * MERKLE_SPAN < restoring->range.base.index
                ? tree_transfer_put(restoring->archive, tile, hashes)
-               : err;
+               : ERR_OK;
 }
 
 static enum err on_hashes_read(void *data, struct bytes part)
@@ -309,13 +282,13 @@ static enum err store_tree(struct restoring *restoring, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer inventory = {.size_max = BACKUP_OBJECT_MAX};
     const struct backup_name *base = &restoring->range.base;
-    enum err err = base->index != 0 ? store_hashes(restoring, base, error) : ERR_OK;
+    enum err err;
 
-    if (err == ERR_OK && restoring->start.index > base->index) {
-        err = store_hashes(restoring, &restoring->start, error);
+    if (base->index != 0) {
+        TRY(store_hashes(restoring, base, error));
     }
-    if (err != ERR_OK) {
-        return err;
+    if (restoring->start.index > base->index) {
+        TRY(store_hashes(restoring, &restoring->start, error));
     }
     err = tree_transfer_list(restoring->archive, &inventory);
     restoring->has_hashes = inventory.size > 0;
@@ -339,15 +312,10 @@ static enum err flush(struct restoring *restoring)
 
 static enum err append_entry(struct restoring *restoring, uint64_t index, const struct entry *entry)
 {
-    enum err err;
-
     if (restoring->run != NULL && run_append(restoring->run, entry) == ERR_OK) {
         return ERR_OK;
     }
-    err = flush(restoring);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(flush(restoring));
     restoring->run = run_create(0);
     if (restoring->run == NULL) {
         return ERR_NO_MEMORY;
@@ -418,7 +386,8 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
     }
     restoring->first_ms = restoring->first_ms != 0 ? restoring->first_ms : header.time_ms;
     restoring->last_ms = header.time_ms != 0 ? header.time_ms : restoring->last_ms;
-    return err == ERR_OK ? append_entry(restoring, entry->index, &entry->entry) : err;
+    TRY(err);
+    return append_entry(restoring, entry->index, &entry->entry);
 }
 
 /* Read the redactions after the target too, and check that every erased write can be replayed. */
@@ -435,7 +404,8 @@ static enum err load_redactions(struct restoring *restoring, struct error *error
         fprintf(stderr, "Warning: %s. If it recorded a redaction, repeat that.\n",
             redactions->unread.text);
     }
-    for (size_t i = 0; err == ERR_OK && i < restoring->bodiless.size / sizeof *indices; i++) {
+    TRY(err);
+    for (size_t i = 0; i < restoring->bodiless.size / sizeof *indices; i++) {
         const struct backup_redaction *item = backup_redactions_find(redactions, indices[i]);
 
         if (item == NULL || !command_body_is_replacement(item->body)) {
@@ -445,7 +415,7 @@ static enum err load_redactions(struct restoring *restoring, struct error *error
                 indices[i]);
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static bool has_redactions(const struct restoring *restoring)
@@ -456,39 +426,38 @@ static bool has_redactions(const struct restoring *restoring)
 static enum err store_entries(struct restoring *restoring, struct error *error)
 {
     const struct when *target = restoring->target;
-    enum err err = backup_source_walk(&restoring->source, &restoring->mark,
-        restoring->range.end.index, on_entry_read, restoring, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_source_walk(&restoring->source, &restoring->mark, restoring->range.end.index,
+        on_entry_read, restoring, error));
     if (restoring->mark.revision_next <= 1 ||
         (target != NULL &&
             (target->revision >= restoring->mark.revision_next ||
                 (target->revision == 0 && !restoring->is_reached && restoring->range.has_gap)))) {
         return refuse_target(restoring, error);
     }
-    err = load_redactions(restoring, error);
-    return err == ERR_OK ? flush(restoring) : err;
+    TRY(load_redactions(restoring, error));
+    return flush(restoring);
 }
 
 /* Apply redactions to the restored entries up to the starting snapshot. The server itself purges
  * later entries when it replays the log. */
 static enum err erase(struct restoring *restoring)
 {
-    enum err err = ERR_OK;
+    enum err err;
 
-    for (size_t at = 0; err == ERR_OK && at < restoring->erased.size; at += sizeof(uint64_t)) {
+    for (size_t at = 0; at < restoring->erased.size; at += sizeof(uint64_t)) {
         uint64_t index;
 
         memcpy(&index, restoring->erased.base + at, sizeof index);
         err = index <= restoring->start.index ? ops->purge_body(restoring->archive, index) : ERR_OK;
-        err = err == ERR_GONE || err == ERR_INVALID ? ERR_OK : err;
+        if (err != ERR_GONE && err != ERR_INVALID) {
+            TRY(err);
+        }
     }
-    if (err == ERR_OK && restoring->erased.size > 0) {
-        err = archive_erasure_run(restoring->archive);
+    if (restoring->erased.size > 0) {
+        TRY(archive_erasure_run(restoring->archive));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- The new timeline -------------------------------------------------------------------------- */
@@ -537,19 +506,13 @@ static enum err append_timeline(struct restoring *restoring, const struct lockou
          err == ERR_OK && restoring->timeline.revision < wanted;
          restoring->timeline.revision += ENTRY_OPERATIONS_MAX) {
         err = lockout_encode_skip(options, &header, &body);
-        err = err == ERR_OK ? append_command(restoring, index++, &header, &body) : err;
+        if (err == ERR_OK) {
+            err = append_command(restoring, index++, &header, &body);
+        }
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = lockout_encode(options, &header, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = append_command(restoring, index, &header, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(lockout_encode(options, &header, &body));
+    TRY(append_command(restoring, index, &header, &body));
     return flush(restoring);
 }
 
@@ -564,11 +527,9 @@ static enum err begin_timeline(struct restoring *restoring)
         .command = "reckon restore"};
     struct archive_identity identity = {0};
     uint32_t random;
-    enum err err = load_view(restoring, &view);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(load_view(restoring, &view));
     env_random(source->env, &random, sizeof random);
     restoring->timeline = (struct backup_name){
         .timeline = backup_timeline_next(backup_catalog_timeline(&source->catalog, NULL), random),
@@ -582,13 +543,8 @@ static enum err begin_timeline(struct restoring *restoring)
     options.server_id = identity.server_id =
         lockout_unused_id(view, &restoring->members, (restoring->timeline.timeline >> 32) - 1);
     memcpy(identity.cluster_id, source->owner.cluster_id, sizeof identity.cluster_id);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = ops->set_identity(restoring->archive, &identity);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(ops->set_identity(restoring->archive, &identity));
     return append_timeline(restoring, &options);
 }
 
@@ -596,46 +552,32 @@ static enum err begin_timeline(struct restoring *restoring)
 
 static enum err fill_archive(struct restoring *restoring, struct error *error)
 {
-    enum err err = restoring->range.base.index != 0 ? store_base(restoring, error) : ERR_OK;
-
-    if (err != ERR_OK) {
-        return err;
+    if (restoring->range.base.index != 0) {
+        TRY(store_base(restoring, error));
     }
-    err = store_entries(restoring, error);
-    if (err == ERR_OK && restoring->start.index > restoring->range.base.index) {
-        err = store_snapshot(restoring, &restoring->start, false, error);
+    TRY(store_entries(restoring, error));
+    if (restoring->start.index > restoring->range.base.index) {
+        TRY(store_snapshot(restoring, &restoring->start, false, error));
     }
-    if (err != ERR_OK) {
-        return err;
+    TRY(store_tree(restoring, error));
+    if (has_redactions(restoring)) {
+        TRY(restore_redactions_store_state(&restoring->redactions, restoring->archive));
     }
-    err = store_tree(restoring, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = has_redactions(restoring)
-              ? restore_redactions_store_state(&restoring->redactions, restoring->archive)
-              : ERR_OK;
-    if (err == ERR_OK) {
-        err = erase(restoring);
-    }
-    if (err == ERR_OK) {
-        err = begin_timeline(restoring);
-    }
-    return err == ERR_OK && has_redactions(restoring)
+    TRY(erase(restoring));
+    TRY(begin_timeline(restoring));
+    return has_redactions(restoring)
                ? restore_redactions_apply(&restoring->redactions, restoring->source.env,
                      restoring->archive, &restoring->mark)
-               : err;
+               : ERR_OK;
 }
 
 static enum err fill(void *data, struct env *env, const char *dir, struct error *error)
 {
     struct restoring *restoring = data;
-    enum err err = store_files(restoring, dir, error);
+    enum err err;
 
-    err = err == ERR_OK ? ops->open(env, dir, false, &restoring->archive, error) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(store_files(restoring, dir, error));
+    TRY(ops->open(env, dir, false, &restoring->archive, error));
     err = fill_archive(restoring, error);
     ops->close(&restoring->archive);
     if (err == ERR_OK && has_redactions(restoring) && restoring->rotation.size > 0) {
@@ -713,18 +655,11 @@ static void warn_of_limits(const struct restoring *restoring)
 static enum err restore(struct restoring *restoring, const struct arguments *arguments,
     const struct new_cluster_options *options, struct new_cluster *out_cluster, struct error *error)
 {
-    enum err err = backup_source_open(&restoring->source, options->env, arguments, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_source_open(&restoring->source, options->env, arguments, error));
     backup_redactions_init(&restoring->redactions);
     buffer_init(&restoring->bodiless, PURGED_MAX);
     buffer_init(&restoring->rotation, ROTATION_MAX);
-    err = plan(restoring, arguments, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(plan(restoring, arguments, error));
     return new_cluster_make(options, out_cluster, error);
 }
 
@@ -742,15 +677,11 @@ enum err point_restore_run(
         .on_fill = fill,
         .data = &restoring};
     struct new_cluster cluster;
-    enum err err = ERR_OK;
+    enum err err;
 
     if (arguments->moment != NULL) {
         restoring.target = &restoring.when;
-        err =
-            backup_flags_when("--to", arguments->moment, env_wall_ms(env), &restoring.when, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(backup_flags_when("--to", arguments->moment, env_wall_ms(env), &restoring.when, error));
     }
     err = restore(&restoring, arguments, &options, &cluster, error);
     if (err == ERR_OK) {

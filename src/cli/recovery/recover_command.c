@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "base/env_address.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/arguments.h"
 #include "cli/recovery/lockout.h"
 #include "cli/recovery/new_cluster.h"
@@ -52,22 +53,15 @@ static enum err write_locked(struct recovery *recovery, struct store *store,
         .authority = &recovery->authority,
         .server_id = start->identity.server_id,
         .address = recovery->book.list[0]};
-    enum err err;
 
     if (store_start_last(start) != recovery->server.last_index ||
         start->term != recovery->server.log.term) {
         return error_set(error, ERR_BUSY, "a server ran on %s meanwhile; try again", recovery->dir);
     }
-    err = certificates_make_server(&certificates, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = address_book_save(&recovery->book, recovery->env, recovery->dir, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = new_cluster_write_members(store, start, recovery->book.list[0], lockout, error);
-    return err == ERR_OK ? removal_marker_clear(recovery->env, recovery->dir, error) : err;
+    TRY(certificates_make_server(&certificates, error));
+    TRY(address_book_save(&recovery->book, recovery->env, recovery->dir, error));
+    TRY(new_cluster_write_members(store, start, recovery->book.list[0], lockout, error));
+    return removal_marker_clear(recovery->env, recovery->dir, error);
 }
 
 static enum err write_recovery(struct recovery *recovery, struct error *error)
@@ -84,13 +78,9 @@ static enum err write_recovery(struct recovery *recovery, struct error *error)
         .server_id = recovery->server.log.identity.server_id,
         .address = recovery->book.list[0],
         .command = "reckon recover"};
-    enum err err;
 
     data_log_close(&recovery->server.log); /* Release the lock, which store_open() needs. */
-    err = store_open(recovery->env, &options, &store, &start, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(store_open(recovery->env, &options, &store, &start, error));
     return write_locked(recovery, store, &start, &lockout, error);
 }
 
@@ -103,11 +93,8 @@ static enum err choose_address(
     const struct member *self = members_find(&server->members, server->log.identity.server_id);
     char host[ENV_HOST_MAX];
     uint16_t port;
-    enum err err = address_book_load(&recovery->book, recovery->env, recovery->dir, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(address_book_load(&recovery->book, recovery->env, recovery->dir, error));
     if (address_flag == NULL && recovery->book.count == 0 && self != NULL) {
         address_flag = self->address;
     }
@@ -175,29 +162,19 @@ static enum err prepare(
     if (err == ERR_BUSY) {
         return error_set(error, err, "a server is running on %s; stop it first", recovery->dir);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     authority_init(&recovery->authority, recovery->server.log.identity.cluster_id);
-    err = authority_load(recovery->env, recovery->dir, &recovery->authority, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = choose_address(recovery, arguments->advertise, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = stopped_server_load(&recovery->server, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(authority_load(recovery->env, recovery->dir, &recovery->authority, error));
+    TRY(choose_address(recovery, arguments->advertise, error));
+    TRY(stopped_server_load(&recovery->server, error));
     if (view_is_fork(recovery->server.view, NULL)) {
         return error_set(
             error, ERR_INVALID, "%s is a fork, which needs no recovery", recovery->dir);
     }
-    err = arguments->dry_run ? ERR_OK : check_others_are_down(&recovery->server, error);
-    return err == ERR_OK && !arguments->allow_data_loss ? check_loss(&recovery->server, error)
-                                                        : err;
+    if (!arguments->dry_run) {
+        TRY(check_others_are_down(&recovery->server, error));
+    }
+    return !arguments->allow_data_loss ? check_loss(&recovery->server, error) : ERR_OK;
 }
 
 /* -- The command ------------------------------------------------------------------------------- */

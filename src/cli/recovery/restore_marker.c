@@ -3,6 +3,7 @@
 
 #include "api/history/timeline.h"
 #include "base/auto.h"
+#include "base/try.h"
 #include "log/archive_lmdb.h"
 #include "log/entry.h"
 #include "server/backup/backup_object.h"
@@ -48,13 +49,14 @@ static enum err add_entry(
 {
     AUTO(buffer_deinit) struct buffer header = {.size_max = ENTRY_HEADER_MAX};
     AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
-    enum err err = (is_last ? lockout_encode : lockout_encode_skip)(options, &header, &body);
-    const struct entry entry = {.term = term,
+    struct entry entry;
+
+    TRY((is_last ? lockout_encode : lockout_encode_skip)(options, &header, &body));
+    entry = (struct entry){.term = term,
         .type = ENTRY_COMMAND,
         .header = buffer_bytes(&header),
         .body = buffer_bytes(&body)};
-
-    return err == ERR_OK ? run_append(run, &entry) : err;
+    return run_append(run, &entry);
 }
 
 static enum err append_entries(
@@ -64,24 +66,21 @@ static enum err append_entries(
     const uint64_t term = mark.term + 1;
     const struct journal_position none = {0};
     uint64_t left = margin / ENTRY_OPERATIONS_MAX + 1;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && left > 0) {
+    while (left > 0) {
         AUTO(run_unref) struct run *run = run_create(0);
 
         if (run == NULL) {
             return ERR_NO_MEMORY;
         }
         run_set_first_index(run, mark.index + 1);
-        for (; err == ERR_OK && left > 0 && run_count(run) < ENTRIES_PER_RUN; left--) {
-            err = add_entry(run, options, term, left == 1);
+        for (; left > 0 && run_count(run) < ENTRIES_PER_RUN; left--) {
+            TRY(add_entry(run, options, term, left == 1));
         }
-        if (err == ERR_OK) {
-            err = ops->append(archive, &(struct archive_piece){.run = run, .count = run_count(run)},
-                1, &none, &mark);
-        }
+        TRY(ops->append(archive, &(struct archive_piece){.run = run, .count = run_count(run)}, 1,
+            &none, &mark));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Only the object's revision changes: a continuous backup of this cluster has a new destination. */
@@ -97,12 +96,10 @@ static enum err copy_timeline(const struct view *view, struct buffer *out)
 
 enum err restore_marker_add(struct run *run, const struct lockout_options *options, uint64_t term)
 {
-    enum err err = ERR_OK;
-
-    for (unsigned left = MARGIN_MIN / ENTRY_OPERATIONS_MAX + 1; err == ERR_OK && left > 0; left--) {
-        err = add_entry(run, options, term, left == 1);
+    for (unsigned left = MARGIN_MIN / ENTRY_OPERATIONS_MAX + 1; left > 0; left--) {
+        TRY(add_entry(run, options, term, left == 1));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err restore_marker_append(struct env *env, struct archive *archive, const struct view *view,
@@ -121,25 +118,18 @@ enum err restore_marker_append(struct env *env, struct archive *archive, const s
     struct journal_position journal;
     struct archive_mark mark;
     uint64_t index;
-    enum err err = ops->get_identity(archive, &identity);
 
-    if (err == ERR_OK) {
-        err = ops->get_marks(archive, &mark, &journal, &index, &configuration);
+    TRY(ops->get_identity(archive, &identity));
+    TRY(ops->get_marks(archive, &mark, &journal, &index, &configuration));
+    if (configuration.size > 0) {
+        TRY(members_decode(buffer_bytes(&configuration), &members));
     }
-    if (err == ERR_OK && configuration.size > 0) {
-        err = members_decode(buffer_bytes(&configuration), &members);
-    }
-    if (err == ERR_OK) {
-        err = copy_timeline(view, &timeline);
-    }
-    if (err == ERR_OK && keeps_ca) {
+    TRY(copy_timeline(view, &timeline));
+    if (keeps_ca) {
         /* Earlier restores of the file are unknown, so each minute of its age counts as one. */
         identity.server_id = lockout_unused_id(view, &members, 1) +
                              find_age_ms(env, archive, mark.index) / MINUTE_MS * LOCKOUT_ID_BLOCK;
-        err = archive_lmdb_replace_identity(archive, &identity);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(archive_lmdb_replace_identity(archive, &identity));
     }
     options.server_id = identity.server_id;
     options.timeline = buffer_bytes(&timeline);

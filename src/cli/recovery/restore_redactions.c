@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/shown_text.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/redact/snapshot_redactor.h"
 #include "history/replay/entries/marker.h"
 #include "history/replay/entries/redacted.h"
@@ -55,20 +56,11 @@ enum err restore_redactions_store_state(
     struct journal_position journal;
     struct archive_mark mark;
     bool is_masked = false;
-    enum err err = ops->get_marks(archive, &mark, &journal, &image.configuration_index, &members);
 
-    if (err == ERR_OK) {
-        err = backup_archive_replay(&log, redactions, mark.index, &view, &is_masked);
-    }
-    if (err == ERR_OK) {
-        err = ops->image_begin(archive);
-    }
-    if (err == ERR_OK) {
-        err = backup_image_encode(view, restore_redactions_append_part, archive, &image.size);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(ops->get_marks(archive, &mark, &journal, &image.configuration_index, &members));
+    TRY(backup_archive_replay(&log, redactions, mark.index, &view, &is_masked));
+    TRY(ops->image_begin(archive));
+    TRY(backup_image_encode(view, restore_redactions_append_part, archive, &image.size));
     warn_of_placeholders(view);
     image.index = mark.index;
     image.term = mark.term;
@@ -98,17 +90,17 @@ static enum err append_command(
     env_random(env, body->base, ENTRY_SALT_SIZE);
     client_make_id(env, &header.id);
     entry_body_hash(buffer_bytes(body), header.body_hash);
-    if (err != ERR_OK || run == NULL || entry_header_encode(&header, &encoded) != ERR_OK) {
-        return err != ERR_OK ? err : ERR_NO_MEMORY;
+    TRY(err);
+    if (run == NULL || entry_header_encode(&header, &encoded) != ERR_OK) {
+        return ERR_NO_MEMORY;
     }
     run_set_first_index(run, mark.index + 1);
-    err = run_append(run, &(struct entry){.term = mark.term,
-                              .type = ENTRY_COMMAND,
-                              .header = buffer_bytes(&encoded),
-                              .body = buffer_bytes(body)});
-    return err == ERR_OK ? ops->append(archive, &(struct archive_piece){.run = run, .count = 1}, 1,
-                               &journal, &mark)
-                         : err;
+    TRY(run_append(run, &(struct entry){.term = mark.term,
+                            .type = ENTRY_COMMAND,
+                            .header = buffer_bytes(&encoded),
+                            .body = buffer_bytes(body)}));
+    return ops->append(
+        archive, &(struct archive_piece){.run = run, .count = 1}, 1, &journal, &mark);
 }
 
 /* Append one entry with as many of the items as fit, and advance `*next`. */
@@ -134,12 +126,9 @@ static enum err append_batch(
         purge.indices[purge.count] = item->index;
         purge.taken[purge.count++] = item->body;
     }
-    if (err == ERR_OK) {
-        err = has_masks ? tombstone_encode(masks, purge.count, &body) : purge_encode(&purge, &body);
-    }
-    return err == ERR_OK
-               ? append_command(env, archive, has_masks ? COMMAND_ORIGIN : COMMAND_REDACTION, &body)
-               : err;
+    TRY(err);
+    TRY(has_masks ? tombstone_encode(masks, purge.count, &body) : purge_encode(&purge, &body));
+    return append_command(env, archive, has_masks ? COMMAND_ORIGIN : COMMAND_REDACTION, &body);
 }
 
 static int compare_items(const void *first, const void *second)
@@ -170,23 +159,24 @@ static enum err append_missing(const struct map *map, struct env *env, struct ar
     if (items.size > 0) {
         qsort(items.base, items.size / sizeof *item, sizeof *item, compare_items);
     }
-    for (size_t next = 0; err == ERR_OK && next < items.size / sizeof *item;) {
-        err = append_batch(env, archive, &items, &next);
+    TRY(err);
+    for (size_t next = 0; next < items.size / sizeof *item;) {
+        TRY(append_batch(env, archive, &items, &next));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A restored archive has at most one historical snapshot. */
 static enum err mask_oldest_state(struct archive *archive)
 {
     AUTO(snapshot_writer_draft_deinit) struct snapshot_writer_draft draft = {0};
-    enum err err = snapshot_redactor_draft(
-        &draft, &(struct past_log){.ops = ops, .archive = archive}, &(uint64_t){0});
 
-    for (bool is_done = draft.head.index == 0; err == ERR_OK && !is_done;) {
-        err = snapshot_writer_store(&draft, ops, archive, &is_done);
+    TRY(snapshot_redactor_draft(
+        &draft, &(struct past_log){.ops = ops, .archive = archive}, &(uint64_t){0}));
+    for (bool is_done = draft.head.index == 0; !is_done;) {
+        TRY(snapshot_writer_store(&draft, ops, archive, &is_done));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err restore_redactions_apply(const struct backup_redactions *redactions, struct env *env,
@@ -194,31 +184,27 @@ enum err restore_redactions_apply(const struct backup_redactions *redactions, st
 {
     const struct backup_redaction *item;
     uint32_t cursor = 0;
-    enum err err = append_missing(&redactions->masks, env, archive, restored);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = append_missing(&redactions->entries, env, archive, restored);
-    }
-    while (
-        err == ERR_OK && (item = backup_redactions_next(&redactions->entries, &cursor)) != NULL) {
+    TRY(append_missing(&redactions->masks, env, archive, restored));
+    TRY(append_missing(&redactions->entries, env, archive, restored));
+    while ((item = backup_redactions_next(&redactions->entries, &cursor)) != NULL) {
         err = item->index <= restored->index ? ops->purge_body(archive, item->index) : ERR_OK;
-        err = err == ERR_GONE || err == ERR_INVALID ? ERR_OK : err;
+        if (err != ERR_GONE && err != ERR_INVALID) {
+            TRY(err);
+        }
     }
-    if (err == ERR_OK) {
-        err = mask_oldest_state(archive);
-    }
-    return err == ERR_OK ? archive_erasure_run(archive) : err;
+    TRY(mask_oldest_state(archive));
+    return archive_erasure_run(archive);
 }
 
 enum err restore_redactions_append_part(void *archive, struct bytes part)
 {
-    enum err err = ERR_OK;
-
-    for (size_t at = 0; err == ERR_OK && at < part.size; at += ARCHIVE_IMAGE_CHUNK) {
+    for (size_t at = 0; at < part.size; at += ARCHIVE_IMAGE_CHUNK) {
         size_t left = part.size - at;
 
-        err = ops->image_append(archive,
-            bytes_of(part.base + at, left < ARCHIVE_IMAGE_CHUNK ? left : ARCHIVE_IMAGE_CHUNK));
+        TRY(ops->image_append(archive,
+            bytes_of(part.base + at, left < ARCHIVE_IMAGE_CHUNK ? left : ARCHIVE_IMAGE_CHUNK)));
     }
-    return err;
+    return ERR_OK;
 }

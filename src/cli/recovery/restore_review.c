@@ -13,6 +13,7 @@
 #include "base/map.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "cli/output/shown_print.h"
 #include "cli/recovery/stopped_server.h"
@@ -117,7 +118,6 @@ static enum err count_node(struct review *review, struct object_key key, const s
 static enum err review_node(struct review *review, struct object_key key, const struct doc *node)
 {
     struct bytes names, name = bytes_of_string("");
-    enum err err;
 
     review->nodes++;
     if (review->console != NULL && is_silent(review, node)) {
@@ -131,9 +131,9 @@ static enum err review_node(struct review *review, struct object_key key, const 
         return ERR_OK;
     }
     do {
-        err = add_directory(review, key.name, name);
-    } while (err == ERR_OK && text_next(&names, ' ', &name));
-    return err;
+        TRY(add_directory(review, key.name, name));
+    } while (text_next(&names, ' ', &name));
+    return ERR_OK;
 }
 
 static struct bytes node_of(const struct doc *volume)
@@ -269,12 +269,10 @@ static enum err on_record(void *data, const struct state_record *record, struct 
     struct review *review = data;
     struct object_key key;
     struct doc doc;
-    enum err err = object_key_decode(record->key, &key);
 
-    if (err == ERR_OK) {
-        err = doc_msgpack_decode(record->body, &arena, &doc, error);
-    }
-    return err == ERR_OK ? review->on_object(review, key, &doc) : err;
+    TRY(object_key_decode(record->key, &key));
+    TRY(doc_msgpack_decode(record->body, &arena, &doc, error));
+    return review->on_object(review, key, &doc);
 }
 
 static enum err visit(
@@ -285,20 +283,19 @@ static enum err visit(
         .limit = PAGE};
     const struct object *object;
     struct view_list list;
-    enum err err;
 
     review->on_object = on_object;
     if (review->console != NULL) {
         return console_query_read(review->console, &query, on_record, review, error);
     }
-    err = view_list_resource(&list, review->view, kind.group, kind.resource, VIEW_ALL_NAMESPACES);
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(view_list_resource(&list, review->view, kind.group, kind.resource, VIEW_ALL_NAMESPACES));
+    while ((object = view_list_next(&list)) != NULL) {
         const struct state_record record = {
             .key = object_key_encoded(object), .body = object_body(object)};
 
-        err = on_record(review, &record, error);
+        TRY(on_record(review, &record, error));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err review_all(struct review *review, struct error *error)
@@ -317,12 +314,8 @@ static enum err review_all(struct review *review, struct error *error)
     arena_init(&review->arena, ARENA_MAX);
     timestamp_write(review->incarnation, review->restored_at);
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        enum err err = visit(review, object_key_of(kinds[i].group, kinds[i].resource, "", ""),
-            kinds[i].on_object, error);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(visit(review, object_key_of(kinds[i].group, kinds[i].resource, "", ""),
+            kinds[i].on_object, error));
     }
     review_directories(review);
     return ERR_OK;
@@ -337,18 +330,18 @@ enum err restore_review_check(
     struct review review = {
         .env = console->env, .console = console, .on_finding = on_finding, .data = data};
     struct doctor_finding finding = {.name = "restore"};
-    enum err err = restore_review_incarnation(console, &review.incarnation, error);
 
-    if (err != ERR_OK || review.incarnation == 0) {
-        return err;
+    TRY(restore_review_incarnation(console, &review.incarnation, error));
+    if (review.incarnation == 0) {
+        return ERR_OK;
     }
-    err = review_all(&review, error);
-    if (err == ERR_OK && review.findings == 0) {
+    TRY(review_all(&review, error));
+    if (review.findings == 0) {
         (void)snprintf(finding.text, sizeof finding.text,
             "nothing needs attention after the restore at %s", review.restored_at);
         on_finding(data, &finding);
     }
-    return err;
+    return ERR_OK;
 }
 
 static void print_finding(void *data, const struct doctor_finding *finding)
@@ -373,29 +366,26 @@ static enum err await_nodes(struct console *console, struct error *error)
 {
     AUTO(env_timer_destroy) struct env_timer *timer = NULL;
     struct review review = {.console = console, .silent_nodes = 1};
-    enum err err = restore_review_incarnation(console, &review.incarnation, error);
 
-    if (err == ERR_OK) {
-        err = env_timer_create(console->env, on_pause_ended, console->env, &timer);
-    }
-    for (int i = 0; err == ERR_OK && review.silent_nodes > 0 && i < WAIT_S; i++) {
+    TRY(restore_review_incarnation(console, &review.incarnation, error));
+    TRY(env_timer_create(console->env, on_pause_ended, console->env, &timer));
+    for (int i = 0; review.silent_nodes > 0 && i < WAIT_S; i++) {
         env_timer_start(timer, SECOND_MS, 0);
         env_posix_run(console->env);
         review.silent_nodes = 0;
-        err = visit(&review, object_key_of("", "nodes", "", ""), count_node, error);
+        TRY(visit(&review, object_key_of("", "nodes", "", ""), count_node, error));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err restore_review_print_running(struct console *console, struct error *error)
 {
     bool has_heading = false;
-    enum err err;
 
     printf("\nWaiting up to %d s for the nodes to reconnect.\n", WAIT_S);
     (void)fflush(stdout);
-    err = await_nodes(console, error);
-    return err == ERR_OK ? restore_review_check(console, print_finding, &has_heading, error) : err;
+    TRY(await_nodes(console, error));
+    return restore_review_check(console, print_finding, &has_heading, error);
 }
 
 static void warn_of_failure(enum err err, const struct error *error)
@@ -451,10 +441,8 @@ enum err restore_review_incarnation(
     struct console *console, uint64_t *out_incarnation, struct error *error)
 {
     struct review review = {.console = console};
-    enum err err = visit(&review, incarnation_key(), read_number, error);
 
-    if (err == ERR_OK) {
-        *out_incarnation = review.incarnation;
-    }
-    return err;
+    TRY(visit(&review, incarnation_key(), read_number, error));
+    *out_incarnation = review.incarnation;
+    return ERR_OK;
 }

@@ -6,6 +6,7 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
+#include "base/try.h"
 #include "security/pki.h"
 #include "server/backup/backup_object.h"
 #include "server/config/key_file.h"
@@ -38,7 +39,9 @@ static enum err encrypt_keys(
         err = data_dir_read(env, data_dir, backup_files[i], &files[i], error);
         snapshot.files[i] = buffer_bytes(&files[i]);
         if (backup_files[i] == DATA_FILE_AUTHORITY_KEY) {
-            err = err == ERR_OK ? backup_key_derive(snapshot.files[i], &key, error) : err;
+            if (err == ERR_OK) {
+                err = backup_key_derive(snapshot.files[i], &key, error);
+            }
         } else if (err == ERR_NOT_FOUND && backup_files[i] != DATA_FILE_AUTHORITY_CERTIFICATE) {
             *error = (struct error){0};
             err = ERR_OK;
@@ -50,9 +53,8 @@ static enum err encrypt_keys(
     for (size_t i = 0; i < BACKUP_FILES; i++) {
         pki_secret_deinit(&files[i]);
     }
-    return err == ERR_OK
-               ? backup_object_encode(key, &object_name, buffer_bytes(&content), out_object)
-               : err;
+    TRY(err);
+    return backup_object_encode(key, &object_name, buffer_bytes(&content), out_object);
 }
 
 static enum err append_section(struct env_file *file, struct bytes object)
@@ -67,7 +69,8 @@ static enum err append_section(struct env_file *file, struct bytes object)
 
     memcpy(footer, magic, MAGIC_SIZE);
     bytes_put_u64(footer + MAGIC_SIZE, object.size);
-    return err == ERR_OK ? env_file_write(file, end, parts, 3) : err;
+    TRY(err);
+    return env_file_write(file, end, parts, 3);
 }
 
 enum err snapshot_ca_append(
@@ -75,14 +78,10 @@ enum err snapshot_ca_append(
 {
     AUTO(buffer_deinit) struct buffer object = {.size_max = SECTION_MAX};
     AUTO(env_file_close) struct env_file *file = NULL;
-    enum err err = encrypt_keys(env, data_dir, &object, error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = env_file_open(env, path, 0, &file, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(encrypt_keys(env, data_dir, &object, error));
+    TRY(env_file_open(env, path, 0, &file, error));
     err = append_section(file, buffer_bytes(&object));
     return err == ERR_OK ? err : error_set(error, err, "%s: %s", path, err_text(err));
 }
@@ -103,13 +102,11 @@ static enum err read_section(struct env_file *file, struct buffer *out_object, u
     uint8_t footer[FOOTER_SIZE] = {0};
     uint64_t end = 0, size;
     size_t got = 0;
-    enum err err = env_file_size(file, &end);
+    enum err err;
 
-    if (err == ERR_OK && end >= PAGE) {
-        err = env_file_read(file, end - FOOTER_SIZE, footer, FOOTER_SIZE, &got);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(env_file_size(file, &end));
+    if (end >= PAGE) {
+        TRY(env_file_read(file, end - FOOTER_SIZE, footer, FOOTER_SIZE, &got));
     }
     size = bytes_get_u64(footer + MAGIC_SIZE);
     if (memcmp(footer, magic, MAGIC_SIZE) != 0 || size == 0 || size > SECTION_MAX ||
@@ -144,13 +141,13 @@ static enum err write_keys(struct env *env, const char *dir, const char *key_pat
     if (backup_object_decode(key, &object_name, object, &content) != ERR_OK) {
         return error_set(error, ERR_INVALID, "%s is not the key of this snapshot", key_path);
     }
-    err = backup_snapshot_decode(buffer_bytes(&content), &snapshot);
-    for (size_t i = 0; err == ERR_OK && i < BACKUP_FILES; i++) {
+    TRY(backup_snapshot_decode(buffer_bytes(&content), &snapshot));
+    for (size_t i = 0; i < BACKUP_FILES; i++) {
         if (snapshot.files[i].size > 0) {
-            err = data_dir_write(env, dir, backup_files[i], snapshot.files[i], error);
+            TRY(data_dir_write(env, dir, backup_files[i], snapshot.files[i], error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err snapshot_ca_extract(
@@ -163,18 +160,14 @@ enum err snapshot_ca_extract(
     enum err err;
 
     (void)snprintf(path, sizeof path, "%s/archive", dir);
-    err = env_file_open(env, path, 0, &file, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_file_open(env, path, 0, &file, error));
     err = read_section(file, &object, &start);
     if (err == ERR_NOT_FOUND) {
         return error_set(error, ERR_INVALID,
             "the snapshot was saved without --with-ca: use reckon restore with --encryption-keys "
             "instead of --backup-key");
     }
-    if (err == ERR_OK) {
-        err = write_keys(env, dir, key_path, buffer_bytes(&object), error);
-    }
-    return err == ERR_OK ? env_file_truncate(file, start) : err;
+    TRY(err);
+    TRY(write_keys(env, dir, key_path, buffer_bytes(&object), error));
+    return env_file_truncate(file, start);
 }

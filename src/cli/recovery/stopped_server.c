@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/console.h"
 #include "history/replay/replay.h"
 
@@ -15,11 +16,10 @@ static enum err read_archived_members(struct stopped_server *server)
     struct archive_mark mark;
     struct journal_position journal;
     uint64_t index = 0;
-    enum err err =
-        server->log.ops->get_marks(server->log.archive, &mark, &journal, &index, &encoded);
 
-    if (err != ERR_OK || index == 0) {
-        return err;
+    TRY(server->log.ops->get_marks(server->log.archive, &mark, &journal, &index, &encoded));
+    if (index == 0) {
+        return ERR_OK;
     }
     return members_decode(buffer_bytes(&encoded), &server->members);
 }
@@ -41,10 +41,7 @@ enum err stopped_server_open(
     enum err err;
 
     *server = (struct stopped_server){0};
-    err = data_log_open(env, dir, &server->log, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_log_open(env, dir, &server->log, error));
     server->last_index = data_log_last(&server->log);
     server->last_term = server->log.mark.term;
     err = read_archived_members(server);
@@ -92,19 +89,13 @@ enum err stopped_server_replay(struct past_log log, bool has_image, struct view 
 {
     AUTO(replay_destroy) struct replay *replay = NULL;
     struct loading loading = {.log = log};
-    enum err err = replay_create(false, &replay);
 
-    if (err == ERR_OK && has_image) {
-        err = replay_load_image(replay, &loading.log);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(replay_create(false, &replay));
+    if (has_image) {
+        TRY(replay_load_image(replay, &loading.log));
     }
     loading.replay = replay;
-    err = past_log_read(&loading.log, replay_index(replay) + 1, apply_entry, &loading);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_log_read(&loading.log, replay_index(replay) + 1, apply_entry, &loading));
     *out_view = replay_view(replay);
     return ERR_OK;
 }
@@ -173,19 +164,11 @@ static enum err try_connect(const char *address)
     AUTO(env_stream_destroy) struct env_stream *stream = NULL;
     struct connecting connecting = {.result = ERR_TIMEOUT};
     struct error ignored = {0};
-    enum err err = env_posix_create(&env);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_posix_create(&env));
     connecting.env = env;
-    err = env_timer_create(env, on_connect_expired, &connecting, &timer);
-    if (err == ERR_OK) {
-        err = env_connect(env, address, on_connected, &connecting, &stream, &ignored);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(env, on_connect_expired, &connecting, &timer));
+    TRY(env_connect(env, address, on_connected, &connecting, &stream, &ignored));
     env_timer_start(timer, CONNECT_TIMEOUT_MS, 0);
     env_posix_run(env);
     return connecting.result;

@@ -9,6 +9,7 @@
 #include "base/env_posix.h"
 #include "base/json_stream.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/arguments.h"
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/remote/stream_input_linux.h"
@@ -42,14 +43,12 @@ static enum err post_batch(struct upload *upload)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc response;
-    enum err err = kubectl_call_raw(
-        &upload->call, "/", buffer_bytes(&upload->batch), &arena, &response, &upload->error);
 
-    if (err == ERR_OK) {
-        upload->unmatched += (uint64_t)tree_int(&response, "unmatched");
-        upload->unchecked += tree_at(&response, "unmatched") == NULL ? upload->waiting : 0;
-    }
-    return err;
+    TRY(kubectl_call_raw(
+        &upload->call, "/", buffer_bytes(&upload->batch), &arena, &response, &upload->error));
+    upload->unmatched += (uint64_t)tree_int(&response, "unmatched");
+    upload->unchecked += tree_at(&response, "unmatched") == NULL ? upload->waiting : 0;
+    return ERR_OK;
 }
 
 static void on_retry_due(void *data)
@@ -158,7 +157,8 @@ static enum err on_read(void *data, struct bytes part)
         return error_set(&upload->error, err,
             "a JSON object is larger than %d MiB: export a shorter time range", OBJECT_MAX >> 20);
     }
-    return err == ERR_OK && env_wall_ms(upload->env) >= upload->due_ms ? flush(upload) : err;
+    TRY(err);
+    return env_wall_ms(upload->env) >= upload->due_ms ? flush(upload) : ERR_OK;
 }
 
 static enum err run(struct upload *upload, const char *path)
@@ -169,12 +169,8 @@ static enum err run(struct upload *upload, const char *path)
     upload->is_piped = strcmp(path, "-") == 0;
     err = stream_input_linux_read(path, on_read, upload, &upload->error);
     upload->is_piped = false;
-    if (err == ERR_OK) {
-        err = flush(upload);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(flush(upload));
     skipped = upload->log.skipped + upload->stream.truncated + (upload->stream.depth > 0);
     if (upload->log.events == 0 &&
         (skipped > 0 || (upload->has_text && upload->stream.object.size == 0))) {

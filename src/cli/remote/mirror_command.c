@@ -12,6 +12,7 @@
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/daemon/daemon_log.h"
 #include "cli/history/fork/fork_world.h"
@@ -92,24 +93,14 @@ static enum err open_source(struct env *env, const struct arguments *arguments,
         .context = arguments->context,
         .agent = "reckon-mirror/" RECKON_VERSION};
     bool is_new;
-    enum err err = read_dir(env, arguments->data, settings, &is_new, error);
 
+    TRY(read_dir(env, arguments->data, settings, &is_new, error));
     options.is_patient = !is_new;
-    if (err != ERR_OK) {
-        return err;
+    TRY(remote_create(&options, out_remote, error));
+    if (is_new) {
+        TRY(check_source(env, *out_remote, error));
     }
-    err = remote_create(&options, out_remote, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = is_new ? check_source(env, *out_remote, error) : ERR_OK;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = data_dir_make(env, arguments->data, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_make(env, arguments->data, error));
     settings->client = remote_client(*out_remote);
     settings->server = remote_server(*out_remote);
     return data_dir_update(env, arguments->data, DATA_FILE_MIRROR,
@@ -261,9 +252,8 @@ static enum err write_status(const struct doc *status, struct arena *arena, stru
 
 static enum err write_json(const struct doc *status, struct buffer *out)
 {
-    enum err err = doc_json_encode(status, DOC_JSON_COMPACT, out);
-
-    return err == ERR_OK ? buffer_append(out, "\n", 1) : err;
+    TRY(doc_json_encode(status, DOC_JSON_COMPACT, out));
+    return buffer_append(out, "\n", 1);
 }
 
 enum exit_code run_mirror_status(const struct arguments *arguments)

@@ -14,6 +14,7 @@
 #include "base/env_proxy.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 #include "security/pki.h"
@@ -100,14 +101,10 @@ static enum err load(struct remote *remote, struct error *error)
         .is_api = true};
     const struct client_config *config = &remote->config;
     const char *path = remote->options.kubeconfig;
-    enum err err;
 
     arena_reset(&remote->arena);
-    err = client_config_load(
-        remote->options.env, path, &options, &remote->arena, &remote->config, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(client_config_load(
+        remote->options.env, path, &options, &remote->arena, &remote->config, error));
     if (config->server.size >= URL_MAX || config->context.size >= URL_MAX) {
         return error_set(error, ERR_INVALID, "%s: the server or the context has more than %d bytes",
             path, URL_MAX - 1);
@@ -119,8 +116,8 @@ static enum err load(struct remote *remote, struct error *error)
     }
     (void)snprintf(remote->server, URL_MAX, "%.*s", TEXT_OF(config->server));
     (void)snprintf(remote->context, URL_MAX, "%.*s", TEXT_OF(config->context));
-    err = split_url(remote, error);
-    return err == ERR_OK ? choose_proxy(remote, error) : err;
+    TRY(split_url(remote, error));
+    return choose_proxy(remote, error);
 }
 
 /* -- Credentials ------------------------------------------------------------------------------- */
@@ -171,11 +168,8 @@ static enum err set_header(struct remote *remote, struct error *error)
 static enum err use_credentials(struct remote *remote, struct error *error)
 {
     const struct bytes certificate = remote->config.certificate.data;
-    enum err err = set_tls(remote, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(set_tls(remote, error));
     if (!bytes_are_equal(certificate, buffer_bytes(&remote->certificate))) {
         api_client_reconnect(remote->client);
         buffer_clear(&remote->certificate);
@@ -314,13 +308,11 @@ static enum err start(struct remote *remote, struct error *error)
         .obeys_retry_after = true,
         .is_read_only = !remote->options.may_write,
         .data = remote};
-    enum err err = load(remote, error);
+    enum err err;
 
-    if (err == ERR_OK && is_secure(remote)) {
-        err = set_tls(remote, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(load(remote, error));
+    if (is_secure(remote)) {
+        TRY(set_tls(remote, error));
     }
     client.tls = remote->tls;
     client.on_unauthorized = is_secure(remote) ? on_unauthorized : NULL;

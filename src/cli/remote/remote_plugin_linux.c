@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "security/pki.h"
 
@@ -177,8 +178,10 @@ enum err remote_plugin_start(struct remote_plugin *plugin, struct env *env, cons
     buffer_init(&plugin->output, OUTPUT_MAX);
     options.args = make_args(&tree, path, &config->exec);
     options.env = make_environment(&tree, config);
-    err = tree.err != ERR_OK ? tree.err
-                             : env_timer_create(env, on_timer_expired, plugin, &plugin->timer);
+    err = tree.err;
+    if (err == ERR_OK) {
+        err = env_timer_create(env, on_timer_expired, plugin, &plugin->timer);
+    }
     if (err != ERR_OK || pipe2(ends, O_CLOEXEC) != 0) {
         return error_set(error, ERR_NO_MEMORY, "out of memory or file descriptors");
     }
@@ -189,11 +192,10 @@ enum err remote_plugin_start(struct remote_plugin *plugin, struct env *env, cons
               ? env_process_spawn(env, &options, on_exited, plugin, &plugin->process, error)
               : error_set(error, err, "%s", err_text(err));
     (void)close(ends[1]);
-    if (err == ERR_OK) {
-        env_stream_read_start(plugin->stream, on_read, plugin);
-        env_timer_start(plugin->timer, TIMEOUT_MS, 0);
-    }
-    return err;
+    TRY(err);
+    env_stream_read_start(plugin->stream, on_read, plugin);
+    env_timer_start(plugin->timer, TIMEOUT_MS, 0);
+    return ERR_OK;
 }
 
 void remote_plugin_stop(struct remote_plugin *plugin)

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/rollback/plan_print.h"
 #include "cli/output/shown_print.h"
@@ -245,7 +246,9 @@ static void restore_managers(struct source *source, const struct doc *change, st
     /* Controllers react to the first write, so the resourceVersion may have changed. */
     for (unsigned attempt = 1; err == ERR_INVALID && attempt < ATTEMPTS_MAX; attempt++) {
         err = request_for(source, (struct api_ask){.method = "GET"}, change, &written);
-        err = err == ERR_OK ? patch_managers(source, change, &written) : err;
+        if (err == ERR_OK) {
+            err = patch_managers(source, change, &written);
+        }
     }
     if (err != ERR_OK) {
         print_line(stderr, "Warning: ", change,
@@ -260,16 +263,13 @@ static enum err patch(struct source *source, const struct doc *change, struct by
 {
     const struct doc *planned = GET(change, PlanChange.source.patch);
     struct doc response = doc_null();
-    enum err err;
 
     if (planned == NULL || planned->type != DOC_ARRAY) {
         return error_set(&source->error, ERR_MALFORMED, "the plan has no patch for it");
     }
-    err = send_patch(source, change, tree_shallow(&source->tree, planned), revision, &response);
-    if (err == ERR_OK) {
-        restore_managers(source, change, response);
-    }
-    return err;
+    TRY(send_patch(source, change, tree_shallow(&source->tree, planned), revision, &response));
+    restore_managers(source, change, response);
+    return ERR_OK;
 }
 
 static enum err delete_object(
@@ -343,12 +343,10 @@ static enum err merge_manifest(struct source *source, const struct doc *change)
         .content_type = API_CLIENT_MERGE_PATCH,
         .body = GET(change, PlanChange.source.manifest)};
     struct doc response = doc_null();
-    enum err err = request_for(source, ask, change, &response);
 
-    if (err == ERR_OK) {
-        restore_managers(source, change, response);
-    }
-    return err;
+    TRY(request_for(source, ask, change, &response));
+    restore_managers(source, change, response);
+    return ERR_OK;
 }
 
 /* Kubernetes serves a new CRD's resource only once it is established, which can take seconds. */
@@ -448,7 +446,6 @@ static enum err check_plan(struct source *source, const struct arguments *argume
         .context = arguments->apply_context,
         .agent = "reckon/" RECKON_VERSION,
         .may_write = true};
-    enum err err;
 
     if (GET_INT(plan, RollbackResult.dataLoss) > 0 && !arguments->delete_data &&
         !arguments->dry_run) {
@@ -459,12 +456,9 @@ static enum err check_plan(struct source *source, const struct arguments *argume
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     options.env = source->env;
-    err = remote_create(&options, &source->remote, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_cluster(source, GET(plan, RollbackResult.namespaceUids), error);
-    return err == ERR_OK ? check_changes(source, GET(plan, RollbackResult.changes), error) : err;
+    TRY(remote_create(&options, &source->remote, error));
+    TRY(check_cluster(source, GET(plan, RollbackResult.namespaceUids), error));
+    return check_changes(source, GET(plan, RollbackResult.changes), error);
 }
 
 enum err source_rollback_apply(

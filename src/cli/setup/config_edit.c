@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/tree.h"
 
 enum { ARENA_MAX = 1 << 20 };
@@ -28,7 +29,8 @@ static enum err append_setting(struct buffer *text, const char *name, const char
     struct tree tree = {.arena = &arena};
 
     tree_set(&tree, &setting, name, doc_text(value));
-    return tree.err != ERR_OK ? tree.err : doc_yaml_encode(&setting, text);
+    TRY(tree.err);
+    return doc_yaml_encode(&setting, text);
 }
 
 enum err config_edit_set(struct buffer *text, const char *name, const char *value)
@@ -36,27 +38,23 @@ enum err config_edit_set(struct buffer *text, const char *name, const char *valu
     AUTO(buffer_deinit) struct buffer next = {.size_max = text->size_max};
     struct bytes rest = buffer_bytes(text), line;
     bool is_dropped = false;
-    enum err err = ERR_OK;
+    struct buffer former;
 
     if (text_begins(rest, "\xef\xbb\xbf")) {
         rest = bytes_of(rest.base + 3, rest.size - 3);
     }
-    while (err == ERR_OK && text_next(&rest, '\n', &line)) {
+    while (text_next(&rest, '\n', &line)) {
         is_dropped = is_setting(line, name) || (is_dropped && is_continuation(line));
         if (!is_dropped) {
-            err = buffer_append(&next, line.base, line.size);
-            err = err == ERR_OK ? buffer_append(&next, "\n", 1) : err;
+            TRY(buffer_append(&next, line.base, line.size));
+            TRY(buffer_append(&next, "\n", 1));
         }
     }
-    if (err != ERR_OK) {
-        return err;
+    if (value != NULL) {
+        TRY(append_setting(&next, name, value));
     }
-    err = value == NULL ? ERR_OK : append_setting(&next, name, value);
-    if (err == ERR_OK) {
-        struct buffer former = *text;
-
-        *text = next;
-        next = former;
-    }
-    return err;
+    former = *text;
+    *text = next;
+    next = former;
+    return ERR_OK;
 }

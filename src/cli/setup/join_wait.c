@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/console_query.h"
 #include "cli/node/node_login.h"
@@ -48,15 +49,11 @@ static enum err read_server_id(
 {
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
     struct pki_identity identity;
-    enum err err = data_dir_read(env, dir, DATA_FILE_SERVER_CERTIFICATE, &text, error);
 
-    if (err == ERR_OK) {
-        err = pki_identity_read(buffer_bytes(&text), &identity, error);
-    }
-    if (err == ERR_OK) {
-        *out_id = identity.server_id;
-    }
-    return err;
+    TRY(data_dir_read(env, dir, DATA_FILE_SERVER_CERTIFICATE, &text, error));
+    TRY(pki_identity_read(buffer_bytes(&text), &identity, error));
+    *out_id = identity.server_id;
+    return ERR_OK;
 }
 
 static enum err on_record_read(void *data, const struct state_record *record, struct error *error)
@@ -76,11 +73,8 @@ static enum err ask_if_known(
     struct state_query query = {.kind = STATE_QUERY_GET};
     char name[JOIN_RECORD_NAME_MAX];
     struct status_record status;
-    enum err err = console_query_status(console, &status, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_query_status(console, &status, error));
     *out_is_known = false;
     for (uint32_t i = 0; i < status.replica.members_count; i++) {
         *out_is_known |= status.replica.members[i].id == id;
@@ -111,11 +105,9 @@ enum err join_wait_check_known(const char *dir, const char *token, struct error 
     AUTO(console_close) struct console console = {0};
     bool is_known = false;
     uint64_t id = 0;
-    enum err err = token_decode(bytes_of_string(token), &decoded, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(token_decode(bytes_of_string(token), &decoded, error));
     for (size_t i = 0, size = 0; i < decoded.addresses_count; i++) {
         size +=
             (size_t)snprintf(servers + size, sizeof servers - size, "%s,", decoded.addresses[i]);
@@ -190,12 +182,10 @@ enum err join_wait_server(const char *dir, struct error *error)
     const struct arguments arguments = {.data = dir};
     AUTO(console_close) struct console console = {0};
     uint64_t id = 0;
-    enum err err = console_open(&console, &arguments, error);
 
-    if (err == ERR_OK) {
-        err = read_server_id(console.env, dir, &id, error);
-    }
-    return err == ERR_OK ? wait_for_vote(&console, id, error) : err;
+    TRY(console_open(&console, &arguments, error));
+    TRY(read_server_id(console.env, dir, &id, error));
+    return wait_for_vote(&console, id, error);
 }
 
 /* -- A node ------------------------------------------------------------------------------------ */
@@ -207,11 +197,8 @@ static enum err check_node(
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     const struct doc *ready;
     struct doc node;
-    enum err err = node_login_get_node(env, dir, servers, &arena, &node, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(node_login_get_node(env, dir, servers, &arena, &node, error));
     ready = condition_find(&node, "Ready");
     return ready != NULL && !TEXT_IS(ready, NodeCondition.status, "Unknown")
                ? ERR_OK

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/node/node_address.h"
 #include "cli/node/node_login.h"
 #include "log/client.h"
@@ -48,15 +49,9 @@ static enum err ask_cluster_id(struct probe *probe, const char *text, struct err
     struct client_options options = {.purpose = LINK_JOIN, .addresses = addresses};
     const struct tls_options tls_options = {.authority_fingerprint = token.authority_fingerprint,
         .accepts = TLS_ACCEPT(PKI_ROLE_SERVER)};
-    enum err err = token_decode(bytes_of_string(text), &token, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = tls_context_create(&tls_options, &tls, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(token_decode(bytes_of_string(text), &token, error));
+    TRY(tls_context_create(&tls_options, &tls, error));
     for (size_t i = 0; i < token.addresses_count; i++) {
         addresses[options.addresses_count++] = token.addresses[i];
     }
@@ -94,9 +89,9 @@ enum err node_rejoin_check_cluster(
         error_prefix(error, "delete only %s/pki/node.crt, and repeat this command", dir);
         return err;
     }
-    err = ask_cluster_id(&probe, token, error);
-    if (err != ERR_OK || strcmp(probe.cluster_id, node.cluster_id) == 0) {
-        return err;
+    TRY(ask_cluster_id(&probe, token, error));
+    if (strcmp(probe.cluster_id, node.cluster_id) == 0) {
+        return ERR_OK;
     }
     return error_set(error, ERR_INVALID,
         "this machine is node %.64s of a different cluster than the token; to move it, uninstall "
@@ -136,17 +131,11 @@ static enum err join(struct answer *answer, const struct arguments *settings, co
 {
     AUTO(joining_destroy) struct joining *joining = NULL;
     char host[HOST_TEXT_MAX] = "", address[ENV_ADDRESS_MAX];
-    enum err err = node_address_find(settings->address, &(struct host_list){0}, token, host, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(node_address_find(settings->address, &(struct host_list){0}, token, host, error));
     (void)snprintf(
         address, sizeof address, strchr(host, ':') != NULL ? "[%s]:10250" : "%s:10250", host);
-    err = joining_create(answer->env, token, address, name, on_joined, answer, &joining, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(joining_create(answer->env, token, address, name, on_joined, answer, &joining, error));
     env_posix_run(answer->env);
     *error = answer->error;
     return error->code;
@@ -179,8 +168,6 @@ enum err node_rejoin_run(struct service_setup *agent, const struct arguments *se
     if (join_record_decode_reply(buffer_bytes(&answer.reply), &reply) != ERR_OK) {
         return error_set(error, ERR_MALFORMED, "cannot decode the cluster's response");
     }
-    err = service_setup_stop(agent, error);
-    return err == ERR_OK
-               ? node_login_save(agent->env, dir, &reply, buffer_bytes(&answer.key), error)
-               : err;
+    TRY(service_setup_stop(agent, error));
+    return node_login_save(agent->env, dir, &reply, buffer_bytes(&answer.key), error);
 }

@@ -47,13 +47,9 @@ enum err service_setup_run(
         .files = {NULL, output, NULL}};
     AUTO(env_process_destroy) struct env_process *process = NULL;
     struct running running = {.env = env};
-    enum err err;
 
     (void)fflush(stdout);
-    err = env_process_spawn(env, &options, on_exited, &running, &process, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_process_spawn(env, &options, on_exited, &running, &process, error));
     env_posix_run(env);
     return running.has_failed ? error_set(error, ERR_IO, "%s %s failed", args[0], args[1]) : ERR_OK;
 }
@@ -103,9 +99,7 @@ enum err service_setup_open(struct service_setup *setup, struct env *env, enum s
     if (err == ERR_NOT_FOUND) {
         return error_set(error, err, "%.200s is missing: install reckon's package", setup->path);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     err = settings_apply(
         buffer_bytes(&setup->former), setup->subcommand, &setup->settings, &setup->arena, error);
     if (err == ERR_OK && setup->settings.data == NULL) {
@@ -170,11 +164,10 @@ enum err service_setup_set_token(
     struct service_setup *setup, const char *token, struct error *error)
 {
     char path[PATH_MAX];
-    enum err err;
 
     snprintf(path, sizeof path, "%s/%s.token", setup->config_dir, setup->subcommand->words);
-    err = data_dir_write_path(setup->env, path, bytes_of_string(token), error);
-    return err == ERR_OK ? service_setup_set(setup, FLAG_token_file, path, error) : err;
+    TRY(data_dir_write_path(setup->env, path, bytes_of_string(token), error));
+    return service_setup_set(setup, FLAG_token_file, path, error);
 }
 
 /* -- The service ------------------------------------------------------------------------------- */
@@ -192,9 +185,9 @@ static enum err make_drop_in(
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct arguments settings = {0};
-    enum err err = settings_apply(config, setup->subcommand, &settings, &arena, error);
 
-    return err == ERR_OK ? unit_paths_prepare(setup->subcommand->id, &settings, out, error) : err;
+    TRY(settings_apply(config, setup->subcommand, &settings, &arena, error));
+    return unit_paths_prepare(setup->subcommand->id, &settings, out, error);
 }
 
 static enum err transfer_files(
@@ -232,7 +225,8 @@ static enum err update_drop_in(
     (void)!env_dir_make(setup->env, dir);
     err = data_dir_write_path(setup->env, file, buffer_bytes(&text), error);
     (void)chmod(file, 0644); /* Otherwise systemd logs a warning at every reload. */
-    return err == ERR_OK ? service_setup_run(setup->env, reload, NULL, error) : err;
+    TRY(err);
+    return service_setup_run(setup->env, reload, NULL, error);
 }
 
 /* Restore the previous configuration. Stop the service first: otherwise systemd would restart it,

@@ -10,6 +10,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/join_token.h"
 #include "cli/node/node_login.h"
 #include "cli/recovery/restore_review.h"
@@ -50,17 +51,15 @@ static enum err open_service(
     struct setup *setup, enum subcommand_id id, bool is_wanted, struct error *error)
 {
     struct service_setup *service = id == SUBCOMMAND_server ? &setup->server : &setup->agent;
-    enum err err = service_setup_open(service, setup->env, id, setup->config_dir, error);
 
-    return err == ERR_OK && is_wanted && setup->arguments->data != NULL
+    TRY(service_setup_open(service, setup->env, id, setup->config_dir, error));
+    return is_wanted && setup->arguments->data != NULL
                ? service_setup_set_data(service, setup->arguments->data, error)
-               : err;
+               : ERR_OK;
 }
 
 static enum err begin(struct setup *setup, bool is_server, struct error *error)
 {
-    enum err err;
-
     if (geteuid() != 0) {
         return error_set(error, ERR_FORBIDDEN, "run this command as root");
     }
@@ -71,10 +70,8 @@ static enum err begin(struct setup *setup, bool is_server, struct error *error)
     if (env_posix_create(&setup->env) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = open_service(setup, SUBCOMMAND_server, is_server, error);
-    return err != ERR_OK
-               ? err
-               : open_service(setup, SUBCOMMAND_agent, !setup->arguments->disable_agent, error);
+    TRY(open_service(setup, SUBCOMMAND_server, is_server, error));
+    return open_service(setup, SUBCOMMAND_agent, !setup->arguments->disable_agent, error);
 }
 
 /* -- Flags ------------------------------------------------------------------------------------- */
@@ -92,14 +89,13 @@ static enum err copy_flags(
     const struct arguments *arguments, struct service_setup *service, struct error *error)
 {
     char number[ARGUMENTS_NUMBER_SIZE];
-    enum err err = ERR_OK;
 
-    for (int flag = 0; flag < FLAG_COUNT && err == ERR_OK; flag++) {
+    for (int flag = 0; flag < FLAG_COUNT; flag++) {
         if (is_for(arguments, flag, service->subcommand->id)) {
-            err = service_setup_set(service, flag, arguments_value(arguments, flag, number), error);
+            TRY(service_setup_set(service, flag, arguments_value(arguments, flag, number), error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Refuse the flags of a service that this machine does not run. Prints what is wrong. */
@@ -148,26 +144,13 @@ static enum err set_listen(struct setup *setup, struct error *error)
 
 static enum err start_server(struct setup *setup, struct error *error)
 {
-    enum err err = set_listen(setup, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = copy_flags(setup->arguments, &setup->server, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = service_setup_prepare_paths(&setup->server, error); /* Before a long restore. */
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(set_listen(setup, error));
+    TRY(copy_flags(setup->arguments, &setup->server, error));
+    TRY(service_setup_prepare_paths(&setup->server, error)); /* Before a long restore. */
     if (setup->token[0] != '\0') {
-        err = service_setup_set_token(&setup->server, setup->token, error);
+        TRY(service_setup_set_token(&setup->server, setup->token, error));
     } else if (setup->arguments->restore != NULL) {
-        err = setup_restore_run(&setup->server, setup->arguments, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(setup_restore_run(&setup->server, setup->arguments, error));
     }
     return service_setup_start(&setup->server, error);
 }
@@ -179,17 +162,17 @@ static enum err create_token(
     const struct arguments arguments = {
         .data = setup->server.settings.data, .uses = uses, .node = node};
     AUTO(console_close) struct console console = {0};
-    enum err err = console_open(&console, &arguments, error);
 
-    return err == ERR_OK ? join_token_create(&console, resource, setup->token, error) : err;
+    TRY(console_open(&console, &arguments, error));
+    return join_token_create(&console, resource, setup->token, error);
 }
 
 static enum err give_token(struct setup *setup, bool is_server, struct error *error)
 {
-    enum err err =
-        is_server ? create_token(setup, JOIN_RECORD_NODE_TOKENS, 1, NULL, error) : ERR_OK;
-
-    return err == ERR_OK ? service_setup_set_token(&setup->agent, setup->token, error) : err;
+    if (is_server) {
+        TRY(create_token(setup, JOIN_RECORD_NODE_TOKENS, 1, NULL, error));
+    }
+    return service_setup_set_token(&setup->agent, setup->token, error);
 }
 
 /* An agent ignores a token once it has a certificate. The servers that it knows may be those from
@@ -216,10 +199,7 @@ static enum err renew_login(
     printf("this node needs a new certificate (%s); its data is kept\n", cause.text);
     (void)fflush(stdout);
     if (is_server && node_login_read_identity(setup->env, dir, &node, NULL) == ERR_OK) {
-        err = create_token(setup, JOIN_RECORD_NODE_TOKENS, 1, node_login_name(&node), error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(create_token(setup, JOIN_RECORD_NODE_TOKENS, 1, node_login_name(&node), error));
     }
     return node_rejoin_run(&setup->agent, settings, setup->token, error);
 }
@@ -230,26 +210,18 @@ static enum err start_agent(struct setup *setup, bool is_server, struct error *e
 {
     struct service_setup *agent = &setup->agent;
     struct arguments settings;
-    enum err err = copy_flags(setup->arguments, agent, error);
 
-    if (err == ERR_OK) {
-        err = service_setup_edited(agent, &settings, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(copy_flags(setup->arguments, agent, error));
+    TRY(service_setup_edited(agent, &settings, error));
     if (!agent->is_member) {
-        err = give_token(setup, is_server, error);
+        TRY(give_token(setup, is_server, error));
     } else if (setup->is_joining) {
-        err = renew_login(setup, &settings, is_server, error);
+        TRY(renew_login(setup, &settings, is_server, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = service_setup_start(agent, error);
-    return err == ERR_OK && setup->is_joining
+    TRY(service_setup_start(agent, error));
+    return setup->is_joining
                ? join_wait_node(setup->env, agent->settings.data, settings.server, error)
-               : err;
+               : ERR_OK;
 }
 
 static enum err write_kubeconfig(const struct setup *setup, struct error *error)
@@ -257,17 +229,10 @@ static enum err write_kubeconfig(const struct setup *setup, struct error *error)
     const char *const args[] = {
         setup->program, "kubeconfig", "--data", setup->server.settings.data, NULL};
     char path[PATH_MAX + sizeof "/kubeconfig"];
-    enum err err;
 
     snprintf(path, sizeof path, "%s/kubeconfig", setup->config_dir);
-    err = data_dir_write_path(setup->env, path, bytes_of_string(""), error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = service_setup_run(setup->env, args, path, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_write_path(setup->env, path, bytes_of_string(""), error));
+    TRY(service_setup_run(setup->env, args, path, error));
     printf("\nThe cluster is running. To use it as administrator:\n\n    export KUBECONFIG=%s\n",
         path);
     return ERR_OK;
@@ -275,15 +240,16 @@ static enum err write_kubeconfig(const struct setup *setup, struct error *error)
 
 static enum err start(struct setup *setup, bool is_server, struct error *error)
 {
-    enum err err = is_server ? start_server(setup, error) : ERR_OK;
-
-    if (err == ERR_OK && is_server) {
-        err = join_wait_server(setup->server.settings.data, error);
+    if (is_server) {
+        TRY(start_server(setup, error));
     }
-    if (err == ERR_OK && !setup->arguments->disable_agent) {
-        err = start_agent(setup, is_server, error);
+    if (is_server) {
+        TRY(join_wait_server(setup->server.settings.data, error));
     }
-    return err == ERR_OK && is_server ? write_kubeconfig(setup, error) : err;
+    if (!setup->arguments->disable_agent) {
+        TRY(start_agent(setup, is_server, error));
+    }
+    return is_server ? write_kubeconfig(setup, error) : ERR_OK;
 }
 
 static enum exit_code finish(const char *words, enum err err, const struct error *error)
@@ -340,33 +306,23 @@ static bool is_on_loopback(const struct setup *setup)
 
 static enum err print_join_commands(struct setup *setup, struct error *error)
 {
-    enum err err = ERR_OK;
-
     if (is_on_loopback(setup)) {
         printf("\nOther machines cannot join, because the server listens on a loopback address. To "
                "change that, see reckon recover --help.\n");
         return ERR_OK;
     }
     printf("\nFor high availability, run one of these on each of two more machines:\n");
-    for (int i = 0; i < MORE_SERVERS && err == ERR_OK; i++) {
-        err = create_token(setup, JOIN_RECORD_TOKENS, 1, NULL, error);
-        if (err == ERR_OK) {
-            printf("\n    reckon join --role server");
-            print_server_flags(setup->arguments);
-            /* The flag leaves an existing agent running, so every machine keeps its role. */
-            if (setup->arguments->disable_agent || setup->is_restored) {
-                printf(" --disable-agent");
-            }
-            printf(" %s\n", setup->token);
+    for (int i = 0; i < MORE_SERVERS; i++) {
+        TRY(create_token(setup, JOIN_RECORD_TOKENS, 1, NULL, error));
+        printf("\n    reckon join --role server");
+        print_server_flags(setup->arguments);
+        /* The flag leaves an existing agent running, so every machine keeps its role. */
+        if (setup->arguments->disable_agent || setup->is_restored) {
+            printf(" --disable-agent");
         }
+        printf(" %s\n", setup->token);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = create_token(setup, JOIN_RECORD_NODE_TOKENS, MORE_NODES, NULL, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(create_token(setup, JOIN_RECORD_NODE_TOKENS, MORE_NODES, NULL, error));
     printf("\nTo add up to %d nodes, run on each:\n\n    reckon join %s\n\n"
            "Keep the tokens secret. They expire in 24 hours; reckon member add and reckon token "
            "create print new ones.\n",
@@ -392,47 +348,33 @@ static enum err complete_cluster(struct setup *setup, struct error *error)
     const struct arguments arguments = {.data = setup->server.settings.data};
     AUTO(console_close) struct console console = {0};
     uint64_t incarnation = 0;
-    enum err err = console_open(&console, &arguments, error);
 
-    if (err == ERR_OK) {
-        err = restore_review_incarnation(&console, &incarnation, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_open(&console, &arguments, error));
+    TRY(restore_review_incarnation(&console, &incarnation, error));
     setup->is_restored = incarnation != 0;
     if (needs_agent(setup)) {
-        err = start_agent(setup, true, error);
+        TRY(start_agent(setup, true, error));
     } else if (!setup->arguments->disable_agent) {
         printf("this machine runs no pods; to change that, run the command for nodes below\n");
     }
-    if (err == ERR_OK && setup->arguments->backup_to != NULL && setup->arguments->restore == NULL) {
+    if (setup->arguments->backup_to != NULL && setup->arguments->restore == NULL) {
         printf("\nThe backup cannot be restored without its key. Save the output of this command "
                "outside the cluster:\n\n    reckon backup key\n");
     }
-    if (err == ERR_OK) {
-        err = write_kubeconfig(setup, error);
-    }
-    if (err == ERR_OK) {
-        err = print_join_commands(setup, error);
-    }
-    return err == ERR_OK && setup->is_restored ? restore_review_print_running(&console, error)
-                                               : err;
+    TRY(write_kubeconfig(setup, error));
+    TRY(print_join_commands(setup, error));
+    return setup->is_restored ? restore_review_print_running(&console, error) : ERR_OK;
 }
 
 static enum err init_cluster(struct setup *setup, struct error *error)
 {
-    enum err err = begin(setup, true, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(begin(setup, true, error));
     if (setup->agent.is_member && !setup->server.is_member && setup->arguments->restore == NULL) {
         return error_set(error, ERR_EXISTS, "this machine is already a node of a cluster (%s)",
             setup->agent.settings.data);
     }
-    err = start_server(setup, error);
-    return err == ERR_OK ? complete_cluster(setup, error) : err;
+    TRY(start_server(setup, error));
+    return complete_cluster(setup, error);
 }
 
 enum exit_code run_init(const struct arguments *arguments)
@@ -455,16 +397,9 @@ static enum err read_token(struct setup *setup, struct error *error)
     const struct arguments *arguments = setup->arguments;
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = 2 * TOKEN_TEXT_MAX};
     AUTO(token_deinit) struct token token = {0};
-    enum err err =
-        join_token_read(setup->env, arguments->token_file, arguments->operands[0], &text, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = token_decode(bytes_of(text.base, text.size - 1), &token, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(join_token_read(setup->env, arguments->token_file, arguments->operands[0], &text, error));
+    TRY(token_decode(bytes_of(text.base, text.size - 1), &token, error));
     snprintf(setup->token, sizeof setup->token, "%s", (const char *)text.base);
     return ERR_OK;
 }
@@ -473,31 +408,22 @@ static enum err read_token(struct setup *setup, struct error *error)
  * would otherwise start and silently ignore the token. */
 static enum err check_cluster(const struct setup *setup, bool is_server, struct error *error)
 {
-    enum err err = setup->server.is_member
-                       ? joining_check(setup->env, setup->token, setup->server.settings.data, error)
-                       : ERR_OK;
-
-    if (err == ERR_OK && is_server && setup->server.is_member) {
-        err = join_wait_check_known(setup->server.settings.data, setup->token, error);
+    if (setup->server.is_member) {
+        TRY(joining_check(setup->env, setup->token, setup->server.settings.data, error));
     }
-    return err == ERR_OK && setup->agent.is_member
-               ? node_rejoin_check_cluster(&setup->agent, setup->token, error)
-               : err;
+    if (is_server && setup->server.is_member) {
+        TRY(join_wait_check_known(setup->server.settings.data, setup->token, error));
+    }
+    return setup->agent.is_member ? node_rejoin_check_cluster(&setup->agent, setup->token, error)
+                                  : ERR_OK;
 }
 
 static enum err join_cluster(struct setup *setup, bool is_server, struct error *error)
 {
-    enum err err = begin(setup, is_server, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_token(setup, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_cluster(setup, is_server, error);
-    return err == ERR_OK ? start(setup, is_server, error) : err;
+    TRY(begin(setup, is_server, error));
+    TRY(read_token(setup, error));
+    TRY(check_cluster(setup, is_server, error));
+    return start(setup, is_server, error);
 }
 
 enum exit_code run_join(const struct arguments *arguments)

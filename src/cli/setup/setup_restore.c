@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/try.h"
 #include "cli/setup/config_edit.h"
 #include "cli/syntax/settings.h"
 #include "server/backup/backup_store.h"
@@ -32,15 +33,10 @@ enum err setup_restore_run(
 {
     struct arguments settings = {0}, restore = {0};
     enum exit_code code;
-    enum err err = config_edit_set(&server->text, "token-file", NULL);
 
-    if (err == ERR_OK) {
-        err = settings_apply(
-            buffer_bytes(&server->text), server->subcommand, &settings, &server->arena, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(config_edit_set(&server->text, "token-file", NULL));
+    TRY(settings_apply(
+        buffer_bytes(&server->text), server->subcommand, &settings, &server->arena, error));
     if (backup_store_is_s3(arguments->restore)) {
         restore = settings;
     }

@@ -12,6 +12,7 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/syntax/default_data.h"
 #include "server/config/service_sandbox.h"
 
@@ -130,27 +131,22 @@ static enum err allow_writing(
 {
     char real[PATH_MAX];
     const char *resolved = realpath(path, real) != NULL ? real : path;
-    enum err err = check_place(use, path, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_place(use, path, error));
     if (is_packaged(resolved)) {
         return require_mount(use, resolved, out);
     }
     if ((mkdir(path, 0700) != 0 && errno != EEXIST) || realpath(path, real) == NULL) {
         return folder_fail(error, "create", path);
     }
-    err = check_place(use, real, error);
-    if (err == ERR_OK) {
-        err = require_mount(use, real, out);
-    }
-    if (err != ERR_OK || use->service != SUBCOMMAND_server) {
-        return err;
+    TRY(check_place(use, real, error));
+    TRY(require_mount(use, real, out));
+    if (use->service != SUBCOMMAND_server) {
+        return ERR_OK;
     }
     /* The "-" prefix lets the service start even if the directory does not exist. */
-    err = append(out, "[Service]\nReadWritePaths=\"-", real, "\"");
-    return err == ERR_OK ? allow_reading(path, out) : err;
+    TRY(append(out, "[Service]\nReadWritePaths=\"-", real, "\""));
+    return allow_reading(path, out);
 }
 
 /* For DIR/server, the server gets DIR, so that it can create its directory again. */
@@ -166,11 +162,7 @@ static enum err allow_data(const struct unit_path *use, struct buffer *out, stru
     }
     *name = '\0';
     if (lstat(use->path, &status) == 0) { /* It may be a link or a mount point. */
-        enum err err = allow_writing(use, use->path, out, error);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(allow_writing(use, use->path, out, error));
     }
     return allow_writing(use, parent, out, error);
 }
@@ -200,13 +192,12 @@ static enum err reset_if_link(const char *setting, const char *dir, struct buffe
 enum err unit_paths_prepare(enum subcommand_id service, const struct arguments *settings,
     struct buffer *out, struct error *error)
 {
-    enum err err = unit_paths_for_each(service, settings, allow, out, error);
-
-    if (err != ERR_OK || service != SUBCOMMAND_server) {
-        return err;
+    TRY(unit_paths_for_each(service, settings, allow, out, error));
+    if (service != SUBCOMMAND_server) {
+        return ERR_OK;
     }
-    err = reset_if_link("StateDirectory", DEFAULT_DATA_ROOT, out);
-    return err == ERR_OK ? reset_if_link("LogsDirectory", UNIT_PATHS_LOGS_DIR, out) : err;
+    TRY(reset_if_link("StateDirectory", DEFAULT_DATA_ROOT, out));
+    return reset_if_link("LogsDirectory", UNIT_PATHS_LOGS_DIR, out);
 }
 
 /* -- Diagnosis --------------------------------------------------------------------------------- */

@@ -5,6 +5,7 @@
 #include "base/doc_yaml.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/data_dir.h"
 
 /* Convert a YAML value to its command-line form. Null gives a NULL `out_text->base`. */
@@ -34,27 +35,31 @@ static enum err write_value(
             *out_text = text_format(
                 arena, "%.*s%s%.*s", TEXT_OF(*out_text), i > 0 ? "," : "", TEXT_OF(item));
         }
-        err = is_inside ? ERR_INVALID : err;
+        if (is_inside) {
+            return ERR_INVALID;
+        }
+        TRY(err);
         break;
     default:
         return ERR_INVALID;
     }
-    return err == ERR_OK && out_text->base == NULL ? ERR_NO_MEMORY : err;
+    return out_text->base == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
 
 enum err settings_apply(struct bytes text, const struct subcommand *subcommand,
     struct arguments *arguments, struct arena *arena, struct error *error)
 {
     struct doc doc;
-    enum err err = doc_yaml_decode(text, arena, &doc, error);
+    enum err err;
 
-    if (err != ERR_OK || doc.type == DOC_NULL) {
-        return err;
+    TRY(doc_yaml_decode(text, arena, &doc, error));
+    if (doc.type == DOC_NULL) {
+        return ERR_OK;
     }
     if (doc.type != DOC_OBJECT) {
         return error_set(error, ERR_MALFORMED, "expected settings in the form \"name: value\"");
     }
-    for (uint32_t i = 0; i < doc.count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < doc.count; i++) {
         struct bytes name = doc_key(&doc.members[i]);
         struct bytes value;
         err = write_value(&doc.members[i].value, false, arena, &value);
@@ -63,10 +68,10 @@ enum err settings_apply(struct bytes text, const struct subcommand *subcommand,
                 name.size < 64 ? (int)name.size : 64, (const char *)name.base);
         }
         if (value.base != NULL) {
-            err = arguments_settle(subcommand, arguments, name, (const char *)value.base, error);
+            TRY(arguments_settle(subcommand, arguments, name, (const char *)value.base, error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err settings_read(const struct subcommand *subcommand, struct arguments *arguments,
@@ -83,10 +88,7 @@ enum err settings_read(const struct subcommand *subcommand, struct arguments *ar
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
     }
-    err = data_dir_read_path(env, arguments->config, &text, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read_path(env, arguments->config, &text, error));
     err = settings_apply(buffer_bytes(&text), subcommand, arguments, arena, error);
     error_prefix(error, "%s", arguments->config);
     return err;

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/output/word_wrap.h"
 #include "state/when.h"
 
@@ -236,14 +237,9 @@ static enum err resolve_range(const char **value, struct arena *arena, struct er
     const char *dots = strstr(*value, "..");
     struct bytes from = bytes_of(*value, dots != NULL ? (size_t)(dots - *value) : strlen(*value));
     struct bytes to = bytes_of_string(dots != NULL ? dots + 2 : ""), range;
-    enum err err = resolve(&from, arena, error);
 
-    if (err == ERR_OK) {
-        err = resolve(&to, arena, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(resolve(&from, arena, error));
+    TRY(resolve(&to, arena, error));
     range = text_format(arena, "%.*s%s%.*s", TEXT_OF(from), dots != NULL ? ".." : "", TEXT_OF(to));
     *value = (const char *)range.base;
     return range.size > 0 ? ERR_OK : ERR_NO_MEMORY;
@@ -255,12 +251,11 @@ enum err typed_time_resolve(const struct subcommand *subcommand, struct argument
     const char **const values[] = {&arguments->period, &arguments->failing_since,
         &arguments->moment, &arguments->until, &arguments->at,
         subcommand->id == SUBCOMMAND_diff ? &arguments->operands[0] : NULL};
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; err == ERR_OK && i < sizeof values / sizeof values[0]; i++) {
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
         if (values[i] != NULL && *values[i] != NULL && **values[i] != '\0') {
-            err = resolve_range(values[i], arena, error);
+            TRY(resolve_range(values[i], arena, error));
         }
     }
-    return err;
+    return ERR_OK;
 }

@@ -10,6 +10,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/text_match.h"
+#include "base/try.h"
 #include "history/breakage/breakage_verdict.h"
 #include "schema/history/history_field.h"
 #include "server/data_dir.h"
@@ -38,17 +39,17 @@ static enum err read_credentials(struct env *env, struct keyring *keyring, struc
     AUTO(buffer_deinit) struct buffer text = {.size_max = CONFIG_SIZE_MAX};
     const char *dir = getenv("DOCKER_CONFIG"), *home = getenv("HOME");
     char path[FOLDER_PATH_MAX];
-    enum err err =
-        dir != NULL && dir[0] != '\0'
-            ? folder_path(path, error, "%s/config.json", dir)
-            : folder_path(path, error, "%s/.docker/config.json", home != NULL ? home : "");
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK || !folder_has(path)) {
-        return err;
+    TRY(dir != NULL && dir[0] != '\0'
+            ? folder_path(path, error, "%s/config.json", dir)
+            : folder_path(path, error, "%s/.docker/config.json", home != NULL ? home : ""));
+    if (!folder_has(path)) {
+        return ERR_OK;
     }
-    err = data_dir_read_path(env, path, &text, error);
+    TRY(data_dir_read_path(env, path, &text, error));
     /* A file with only credential helpers lacks that key. */
-    if (err == ERR_OK && text_contains(buffer_bytes(&text), "\"auths\"")) {
+    if (text_contains(buffer_bytes(&text), "\"auths\"")) {
         err = keyring_decode(keyring, buffer_bytes(&text), NULL, error);
         error_prefix(error, "--check-images: %s", path);
     }
@@ -199,16 +200,15 @@ enum err image_check_run(
         .answer = answer,
         .keyring.arena = tree->arena,
         .lookups = arena_alloc(tree->arena, LOOKUPS_MAX * sizeof(struct lookup))};
-    enum err err;
 
     if (images.type != DOC_ARRAY) {
         return error_set(error, ERR_UNSUPPORTED,
             "the server is too old for --check-images, which needs version 0.8.0");
     }
-    err = check.lookups == NULL ? ERR_NO_MEMORY : read_credentials(env, &check.keyring, error);
-    if (err != ERR_OK) {
-        return err;
+    if (check.lookups == NULL) {
+        return ERR_NO_MEMORY;
     }
+    TRY(read_credentials(env, &check.keyring, error));
     FOR_EACH (item, &images) {
         check_item(&check, item);
     }

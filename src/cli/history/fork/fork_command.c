@@ -11,6 +11,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/arguments.h"
 #include "cli/data_log.h"
 #include "cli/history/fork/console_fork.h"
@@ -68,16 +69,18 @@ static enum err feed_file(void *data, struct initial_state *installing, struct e
     uint8_t *base = buffer_reserve(&chunk, CHUNK);
     uint64_t at = received->at;
     size_t size = 1;
-    enum err err = base != NULL ? ERR_OK : ERR_NO_MEMORY;
 
-    while (err == ERR_OK && size > 0) {
-        err = env_file_read(received->file, at, base, CHUNK, &size);
-        if (err == ERR_OK && size > 0) {
-            err = initial_state_feed(installing, bytes_of(base, size), error);
+    if (base == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while (size > 0) {
+        TRY(env_file_read(received->file, at, base, CHUNK, &size));
+        if (size > 0) {
+            TRY(initial_state_feed(installing, bytes_of(base, size), error));
         }
         at += size;
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err store_keys(struct env *env, const char *dir, struct bytes keys, struct error *error)
@@ -129,8 +132,8 @@ static enum err read_header(struct env *env, const char *dir, struct received *r
     forking->origin = stream.origin;
     /* Certificates must be valid at the fork's time. */
     fork_world_start_clock(env, stream.origin.time_ms);
-    err = data_dir_write(env, dir, DATA_FILE_FORK, stream.mark, error);
-    return err == ERR_OK ? store_keys(env, dir, stream.keys, error) : err;
+    TRY(data_dir_write(env, dir, DATA_FILE_FORK, stream.mark, error));
+    return store_keys(env, dir, stream.keys, error);
 }
 
 /* Write the request path with its query parameters, NUL-terminated. */
@@ -143,13 +146,12 @@ static enum err write_path(
     } parts[] = {
         {"/record/fork?at=", bytes_of_string(arguments->at != NULL ? arguments->at : "-0s")},
         {"&cluster=", cluster}, {arguments->with_secrets ? "&secrets=true" : "", {0}}};
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; err == ERR_OK && i < sizeof parts / sizeof parts[0]; i++) {
-        err = buffer_append(out, parts[i].before, strlen(parts[i].before));
-        err = err == ERR_OK ? url_escape(parts[i].value, out) : err;
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        TRY(buffer_append(out, parts[i].before, strlen(parts[i].before)));
+        TRY(url_escape(parts[i].value, out));
     }
-    return err == ERR_OK ? buffer_append(out, "", 1) : err;
+    return buffer_append(out, "", 1);
 }
 
 static enum err make_path(const struct arguments *arguments, const struct kubectl_call *call,
@@ -166,10 +168,7 @@ static enum err make_path(const struct arguments *arguments, const struct kubect
             "relative time such as -15m",
             arguments->at);
     }
-    err = kubectl_call_cluster(call, &arena, &cluster, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(kubectl_call_cluster(call, &arena, &cluster, error));
     cluster.name.size = cluster.name.size < FORK_CLUSTER_MAX ? cluster.name.size : FORK_CLUSTER_MAX;
     err = write_path(arguments, cluster.name, out);
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", err_text(err));
@@ -185,31 +184,16 @@ static enum err fork_running_cluster(
     struct received received = {0};
     AUTO(buffer_deinit) struct buffer url = {.size_max = URL_MAX};
     char path[PATH_MAX];
-    enum err err = make_path(forking->arguments, &call, &url, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(make_path(forking->arguments, &call, &url, error));
     if (snprintf(path, sizeof path, "%s/state", dir) >= (int)sizeof path) {
         return error_set(error, ERR_INVALID, "%s: the path is too long", dir);
     }
-    err = kubectl_call_fetch(&call, (const char *)url.base, path, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_file_open(env, path, ENV_FILE_READ_ONLY, &file, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(kubectl_call_fetch(&call, (const char *)url.base, path, error));
+    TRY(env_file_open(env, path, ENV_FILE_READ_ONLY, &file, error));
     received.file = file;
-    err = read_header(env, dir, &received, forking, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = install(env, dir, forking, feed_file, &received, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_header(env, dir, &received, forking, error));
+    TRY(install(env, dir, forking, feed_file, &received, error));
     return env_path_remove(env, path);
 }
 
@@ -243,14 +227,12 @@ static enum err write_fork_files(struct env *env, const char *dir, const char *s
 {
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = FORK_STREAM_HEADER_MAX};
     AUTO(seal_keys_deinit) struct seal_keys keys = {0};
-    enum err err = fork_encode(&forking->origin, &forking->text);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = data_dir_write(env, dir, DATA_FILE_FORK, buffer_bytes(&forking->text), error);
-    if (err != ERR_OK || !forking->arguments->with_secrets) {
-        return err;
+    TRY(fork_encode(&forking->origin, &forking->text));
+    TRY(data_dir_write(env, dir, DATA_FILE_FORK, buffer_bytes(&forking->text), error));
+    if (!forking->arguments->with_secrets) {
+        return ERR_OK;
     }
     err = seal_file_load(env, source, &keys, error);
     if (err == ERR_OK) {
@@ -291,10 +273,7 @@ static enum err fork_stopped_server(
         return error->code != ERR_OK ? err : error_set(error, err, "%s", err_text(err));
     }
     forking->origin = choice.origin;
-    err = write_fork_files(env, dir, arguments->source, created, forking, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(write_fork_files(env, dir, arguments->source, created, forking, error));
     fork_world_start_clock(env, choice.origin.time_ms);
     return install(env, dir, forking, initial_state_feed_view, created, error);
 }

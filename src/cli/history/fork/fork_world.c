@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/data_log.h"
 #include "history/replay/replay.h"
 #include "log/archive_lmdb.h"
@@ -44,12 +45,10 @@ enum err fork_world_read_time(
     struct env *env, const char *dir, uint64_t *last_ms, struct error *error)
 {
     AUTO(data_log_close) struct data_log data_log = {0};
-    enum err err = data_log_open(env, dir, &data_log, error);
+    enum err err;
     struct past_log log;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_log_open(env, dir, &data_log, error));
     log = data_log_read_past(&data_log);
     err = read_time(&log, data_log.stat.index_first, data_log_last(&data_log), last_ms);
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: %s", dir, err_text(err));
@@ -66,17 +65,12 @@ enum err fork_world_enter(struct env *env, const char *dir, bool *out_is_fork, s
         *error = (struct error){0};
         return ERR_OK;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (fork_decode(buffer_bytes(&mark), &origin) != ERR_OK) {
         return error_set(error, ERR_CORRUPT, "%s/fork: cannot decode the fork's origin", dir);
     }
     env_posix_seclude();
-    err = fork_world_read_time(env, dir, &origin.time_ms, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(fork_world_read_time(env, dir, &origin.time_ms, error));
     fork_world_start_clock(env, origin.time_ms);
     *out_is_fork = true;
     return ERR_OK;
@@ -86,15 +80,9 @@ enum err fork_world_enter(struct env *env, const char *dir, bool *out_is_fork, s
 static enum err read_view(const struct past_log *log, struct view **out_view)
 {
     AUTO(replay_destroy) struct replay *replay = NULL;
-    enum err err = replay_create(false, &replay);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = replay_load_image(replay, log);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(replay_create(false, &replay));
+    TRY(replay_load_image(replay, log));
     *out_view = replay_view(replay);
     return ERR_OK;
 }
@@ -114,25 +102,11 @@ static enum err restore(
     if (err == ERR_NOT_FOUND || (err == ERR_OK && !view_is_fork(view, &origin))) {
         return ERR_OK;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = fork_encode(&origin, &mark);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = data_dir_write(env, dir, DATA_FILE_FORK, buffer_bytes(&mark), error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = log->ops->stat(log->archive, &stat);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_time(log, stat.index_first, stat.index_last, &origin.time_ms);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(fork_encode(&origin, &mark));
+    TRY(data_dir_write(env, dir, DATA_FILE_FORK, buffer_bytes(&mark), error));
+    TRY(log->ops->stat(log->archive, &stat));
+    TRY(read_time(log, stat.index_first, stat.index_last, &origin.time_ms));
     fork_world_start_clock(env, origin.time_ms);
     return ERR_OK;
 }
@@ -140,11 +114,9 @@ static enum err restore(
 enum err fork_world_restore(struct env *env, const char *dir, struct error *error)
 {
     struct past_log log = {.ops = &archive_lmdb_ops};
-    enum err err = log.ops->open(env, dir, true, &log.archive, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(log.ops->open(env, dir, true, &log.archive, error));
     err = restore(env, dir, &log, error);
     log.ops->close(&log.archive);
     return err == ERR_OK || error->code != ERR_OK

@@ -421,7 +421,9 @@ static void print_overview(struct history_printer *writing, const struct doc *it
         text_table_end_line(&table);
     }
     text_table_end_line(&table);
-    writing->tree.err = writing->tree.err == ERR_OK ? text_table_print(&table) : writing->tree.err;
+    if (writing->tree.err == ERR_OK) {
+        writing->tree.err = text_table_print(&table);
+    }
 }
 
 static void write_incidents(struct history_printer *writing, const struct doc *answer)

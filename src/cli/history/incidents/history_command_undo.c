@@ -10,6 +10,7 @@
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/history_command.h"
 #include "cli/history/kubectl/kubectl_call.h"
@@ -132,19 +133,13 @@ static enum err check_rollback(
     AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
     struct tree tree = {.arena = &undoing->arena};
     struct doc trial = tree_shallow(&tree, request);
-    enum err err;
 
     SET_FIELD(&tree, &trial, RollbackRequest.dryRun, doc_bool(true));
     SET_FIELD(&tree, &trial, RollbackRequest.sequence, doc_bool(true));
-    err = tree.err != ERR_OK ? tree.err : doc_json_encode(&trial, DOC_JSON_COMPACT, &text);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = kubectl_call_raw(&undoing->call, "/record/rollback", buffer_bytes(&text), &undoing->arena,
-        out_plan, &undoing->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(tree.err);
+    TRY(doc_json_encode(&trial, DOC_JSON_COMPACT, &text));
+    TRY(kubectl_call_raw(&undoing->call, "/record/rollback", buffer_bytes(&text), &undoing->arena,
+        out_plan, &undoing->error));
     return GET_BOOL(out_plan, RollbackResult.mirror)
                ? error_set(&undoing->error, ERR_INVALID,
                      "a mirror is read-only: run the undo command to get manifests for the source")
@@ -197,10 +192,9 @@ static enum err run_commands(
     const struct doc *request = GET(undo, IncidentUndo.request);
     struct bytes command = GET_TEXT(undo, IncidentUndo.command);
     struct doc plan = doc_null();
-    enum err err = request != NULL ? check_rollback(undoing, request, &plan) : ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
+    if (request != NULL) {
+        TRY(check_rollback(undoing, request, &plan));
     }
     if (may_ask(undoing)) {
         print_command("Plan: ", command);
@@ -215,8 +209,8 @@ static enum err run_commands(
     if (request != NULL) {
         print_command(undoing->arguments->dry_run ? "Would run: " : "Running: ", command);
     }
-    err = request != NULL ? roll_back(undoing, request, &plan) : run_kubectl(undoing, command);
-    return err == ERR_OK && then.size > 0 ? run_kubectl(undoing, then) : err;
+    TRY(request != NULL ? roll_back(undoing, request, &plan) : run_kubectl(undoing, command));
+    return then.size > 0 ? run_kubectl(undoing, then) : ERR_OK;
 }
 
 /* -- An undo that does not help ---------------------------------------------------------------- */
@@ -387,36 +381,25 @@ static enum err await_recovery(struct undoing *undoing)
     struct doc answer = doc_null();
     uint32_t healthy = 0;
     uint64_t deadline_ms;
-    enum err err = env_posix_create(&env);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_posix_create(&env));
     print_line(stdout, "", bytes_of_string("Waiting for the workloads to recover."));
     deadline_ms = env_wall_ms(env) + 1000 * timeout_s;
     do {
         arena_reset(&arena);
-        err = admin_api_pause(env, POLL_MS);
-        if (err == ERR_OK) {
-            err = history_command_query_incidents(
-                undoing->arguments, false, &arena, &answer, &undoing->error);
-        }
-        if (err == ERR_OK) {
-            err = check_not_repeated(undoing, &arena);
-        }
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(admin_api_pause(env, POLL_MS));
+        TRY(history_command_query_incidents(
+            undoing->arguments, false, &arena, &answer, &undoing->error));
+        TRY(check_not_repeated(undoing, &arena));
         if (undoing->after == 0) {
             undoing->after = GET_INT(&answer, IncidentsResult.to.revision);
         }
         healthy = has_recovered(undoing, &answer, false) ? healthy + 1 : 0;
     } while (healthy < HEALTHY_POLLS && (healthy > 0 || env_wall_ms(env) < deadline_ms));
     if (!has_recovered(undoing, &answer, true)) {
-        err = offer_alternatives(undoing);
-        return err != ERR_OK ? err
-                             : error_set(&undoing->error, ERR_TIMEOUT, "not recovered after %llu s",
-                                   (unsigned long long)timeout_s);
+        TRY(offer_alternatives(undoing));
+        return error_set(&undoing->error, ERR_TIMEOUT, "not recovered after %llu s",
+            (unsigned long long)timeout_s);
     }
     print_line(stdout, "", bytes_of_string("Recovered."));
     return ERR_OK;
@@ -454,12 +437,9 @@ static enum err find_incident(struct undoing *undoing)
 {
     const struct arguments *arguments = undoing->arguments;
     struct doc answer;
-    enum err err =
-        history_command_query_incidents(arguments, true, &undoing->arena, &answer, &undoing->error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(history_command_query_incidents(
+        arguments, true, &undoing->arena, &answer, &undoing->error));
     FOR_EACH (item, GET_LIST(&answer, IncidentsResult.items)) {
         if (TEXT_IS(item, Incident.id, arguments->undo)) {
             undoing->incident = item;
@@ -485,16 +465,14 @@ static enum err undo_incident(struct undoing *undoing)
         arguments->all_namespaces = true;
         err = find_incident(undoing);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = undo_cause(undoing);
-    if (err == ERR_OK && !arguments->dry_run && arguments->failing_since != NULL) {
+    TRY(err);
+    TRY(undo_cause(undoing));
+    if (!arguments->dry_run && arguments->failing_since != NULL) {
         print_line(stdout, "",
             bytes_of_string("No status shows this failure: check that your alert ends."));
         return ERR_OK;
     }
-    return err != ERR_OK || arguments->dry_run ? err : await_recovery(undoing);
+    return arguments->dry_run ? ERR_OK : await_recovery(undoing);
 }
 
 enum exit_code history_command_undo(const struct arguments *arguments)

@@ -2,6 +2,7 @@
 #include "cli/history/incidents/incident_flags.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "server/alerts/incident_alerts.h"
 
 enum { INTERVAL_S = 15, TIMEOUT_S = 30, MS_PER_S = 1000 };
@@ -25,10 +26,9 @@ static char *split_address(char *list)
 static enum err init_webhooks(struct incident_flags *flags, struct env *env, struct error *error)
 {
     struct incident_settings *settings = &flags->settings;
-    enum err err = ERR_OK;
 
     settings->webhooks = flags->posters;
-    for (char *next = flags->addresses.text; err == ERR_OK && next != NULL;) {
+    for (char *next = flags->addresses.text; next != NULL;) {
         const char *address = next;
 
         next = split_address(next);
@@ -38,10 +38,10 @@ static enum err init_webhooks(struct incident_flags *flags, struct env *env, str
         if (settings->webhooks_count == INCIDENT_WEBHOOKS_MAX) {
             return error_set(error, ERR_INVALID, "more than %d addresses", INCIDENT_WEBHOOKS_MAX);
         }
-        err = json_poster_init(
-            &flags->posters[settings->webhooks_count++], env, address, TIMEOUT_S, error);
+        TRY(json_poster_init(
+            &flags->posters[settings->webhooks_count++], env, address, TIMEOUT_S, error));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err incident_flags_load(struct incident_flags *flags, struct env *env,

@@ -8,6 +8,7 @@
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/kubectl/memory_file_linux.h"
 #include "schema/tree.h"
@@ -52,16 +53,15 @@ static void end(struct run *run)
 static enum err begin(struct run *run)
 {
     const struct invocation *invocation = run->invocation;
-    enum err err = env_posix_create(&run->env);
 
-    if (err == ERR_OK && invocation->input.size > 0) {
-        err = memory_file_create(invocation->input, &run->streams[STDIN_FILENO]);
+    TRY(env_posix_create(&run->env));
+    if (invocation->input.size > 0) {
+        TRY(memory_file_create(invocation->input, &run->streams[STDIN_FILENO]));
     }
-    if (err == ERR_OK && invocation->output != NULL) {
-        err = memory_file_create(bytes_of(NULL, 0), &run->streams[STDOUT_FILENO]);
+    if (invocation->output != NULL) {
+        TRY(memory_file_create(bytes_of(NULL, 0), &run->streams[STDOUT_FILENO]));
     }
-    return err == ERR_OK ? memory_file_create(bytes_of(NULL, 0), &run->streams[STDERR_FILENO])
-                         : err;
+    return memory_file_create(bytes_of(NULL, 0), &run->streams[STDERR_FILENO]);
 }
 
 static void on_exited(void *data, int exit_code, int signal)
@@ -128,7 +128,6 @@ static enum err spawn_and_wait(struct run *run, struct error *error)
     AUTO(env_process_destroy) struct env_process *process = NULL;
     AUTO(env_timer_destroy) struct env_timer *timer = NULL;
     int count = 1;
-    enum err err;
 
     add(args, &count, "--kubeconfig", invocation->call->kubeconfig);
     add(args, &count, "--context", invocation->call->context);
@@ -138,13 +137,8 @@ static enum err spawn_and_wait(struct run *run, struct error *error)
         }
         args[count++] = *word;
     }
-    err = env_timer_create(run->env, forward_errors, run, &timer);
-    if (err == ERR_OK) {
-        err = env_process_spawn(run->env, &options, on_exited, run, &process, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(run->env, forward_errors, run, &timer));
+    TRY(env_process_spawn(run->env, &options, on_exited, run, &process, error));
     env_timer_start(timer, FORWARD_MS, FORWARD_MS);
     env_posix_run(run->env);
     forward_errors(run);
@@ -161,10 +155,7 @@ static enum err execute(
     if (err != ERR_OK) {
         return error_set(error, err, "cannot run kubectl: %s", err_text(err));
     }
-    err = spawn_and_wait(&run, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(spawn_and_wait(&run, error));
     if (run.exit_code != 0) {
         *out_failure = run.failure;
         return ERR_REFUSED;
@@ -239,14 +230,13 @@ enum err kubectl_call_raw(const struct kubectl_call *call, const char *path, str
     struct arena *arena, struct doc *out_answer, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
-    enum err err;
 
     if (call->data != NULL) {
         return admin_api_call(call->data, path, body, arena, out_answer, error);
     }
-    err = request((struct invocation){.call = call, .input = body, .output = &text},
-        body.size > 0 ? "create" : "get", path, error);
-    return err == ERR_OK ? decode(&text, arena, out_answer, error) : err;
+    TRY(request((struct invocation){.call = call, .input = body, .output = &text},
+        body.size > 0 ? "create" : "get", path, error));
+    return decode(&text, arena, out_answer, error);
 }
 
 enum err kubectl_call_run(
@@ -290,35 +280,33 @@ static enum err read_config(const struct kubectl_call *call, struct arena *arena
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = KUBECTL_CALL_RESPONSE_MAX};
     const char *const words[] = {"config", "view", "--minify", "-o", "json", NULL};
-    enum err err = kubectl_call_read(call, words, &text, error);
 
-    return err == ERR_OK ? decode(&text, arena, out_config, error) : err;
+    TRY(kubectl_call_read(call, words, &text, error));
+    return decode(&text, arena, out_config, error);
 }
 
 enum err kubectl_call_namespace(const struct kubectl_call *call, struct arena *arena,
     struct bytes *out_namespace, struct error *error)
 {
     struct doc config = {0};
-    enum err err = call->data != NULL ? ERR_OK : read_config(call, arena, &config, error);
 
-    if (err == ERR_OK) {
-        *out_namespace = tree_text(tree_at(&config, "contexts.0.context"), "namespace");
-        *out_namespace = out_namespace->size > 0 ? *out_namespace : bytes_of_string("default");
+    if (call->data == NULL) {
+        TRY(read_config(call, arena, &config, error));
     }
-    return err;
+    *out_namespace = tree_text(tree_at(&config, "contexts.0.context"), "namespace");
+    *out_namespace = out_namespace->size > 0 ? *out_namespace : bytes_of_string("default");
+    return ERR_OK;
 }
 
 enum err kubectl_call_cluster(const struct kubectl_call *call, struct arena *arena,
     struct kubectl_cluster *out_cluster, struct error *error)
 {
     struct doc config;
-    enum err err = read_config(call, arena, &config, error);
 
-    if (err == ERR_OK) {
-        out_cluster->name = tree_text(tree_at(&config, "clusters.0"), "name");
-        out_cluster->server = tree_text(tree_at(&config, "clusters.0.cluster"), "server");
-    }
-    return err;
+    TRY(read_config(call, arena, &config, error));
+    out_cluster->name = tree_text(tree_at(&config, "clusters.0"), "name");
+    out_cluster->server = tree_text(tree_at(&config, "clusters.0.cluster"), "server");
+    return ERR_OK;
 }
 
 bool kubectl_call_is_reckon(const struct doc *version)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/try.h"
 #include "base/uuid.h"
 #include "cli/history/kubectl/socket_path_linux.h"
 #include "server/data_dir.h"
@@ -114,9 +115,9 @@ enum err kubectl_proxy_create(const struct kubectl_proxy_options *options,
 enum err kubectl_proxy_connect(struct kubectl_proxy *proxy, struct env_stream **out_stream)
 {
     int socket = -1;
-    enum err err = socket_path_connect(proxy->socket, &socket);
 
-    return err == ERR_OK ? env_adopt(proxy->options.env, socket, out_stream) : err;
+    TRY(socket_path_connect(proxy->socket, &socket));
+    return env_adopt(proxy->options.env, socket, out_stream);
 }
 
 void kubectl_proxy_destroy(struct kubectl_proxy **pointer)

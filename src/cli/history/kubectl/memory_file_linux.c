@@ -5,6 +5,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/try.h"
+
 enum { CHUNK_SIZE = 16 << 10 };
 
 enum err memory_file_create(struct bytes content, int *out_file)
@@ -36,11 +38,7 @@ enum err memory_file_read(int file, struct buffer *out)
     ssize_t count;
 
     while ((count = pread(file, chunk, sizeof chunk, offset)) > 0) {
-        enum err err = buffer_append(out, chunk, (size_t)count);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(buffer_append(out, chunk, (size_t)count));
         offset += count;
     }
     return count == 0 ? ERR_OK : err_from_errno(errno);

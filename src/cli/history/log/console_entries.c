@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/pack.h"
+#include "base/try.h"
 #include "cli/console_query.h"
 #include "log/log_cursor.h"
 #include "state/level.h"
@@ -39,17 +40,14 @@ enum err console_entries_read(struct console *console, uint64_t from, uint64_t c
     AUTO(buffer_deinit) struct buffer arguments = {.size_max = 64};
     struct reading reading = {on_entry, data, error};
     struct pack_writer writer;
-    enum err err;
 
     pack_writer_init(&writer, &arguments);
     pack_write_array(&writer, 3);
     pack_write_uint(&writer, from);
     pack_write_uint(&writer, count);
     pack_write_uint(&writer, ENTRIES_BODIES | (is_following ? ENTRIES_FOLLOW : 0));
-    err = pack_writer_result(&writer);
-    return err == ERR_OK ? console_ask(console, VERB_ENTRIES, buffer_bytes(&arguments), on_reply,
-                               &reading, error)
-                         : err;
+    TRY(pack_writer_result(&writer));
+    return console_ask(console, VERB_ENTRIES, buffer_bytes(&arguments), on_reply, &reading, error);
 }
 
 /* -- Removing ---------------------------------------------------------------------------------- */
@@ -99,9 +97,9 @@ enum err console_entries_purge(struct console *console, const struct purge *purg
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
     }
-    err = console_propose_caused(console, purge->has_taken ? COMMAND_REDACTION : COMMAND_PURGE,
-        buffer_bytes(&body), planned, out_outcome, error);
-    return err == ERR_OK && out_outcome->result != ERR_OK
+    TRY(console_propose_caused(console, purge->has_taken ? COMMAND_REDACTION : COMMAND_PURGE,
+        buffer_bytes(&body), planned, out_outcome, error));
+    return out_outcome->result != ERR_OK
                ? error_set(error, out_outcome->result, "%s", err_text(out_outcome->result))
-               : err;
+               : ERR_OK;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "log/log_cursor.h"
 #include "log/transfer/bundle_batch.h"
 
@@ -85,18 +86,15 @@ static enum err read_bundles(struct archive *archive, uint64_t index, uint64_t c
         archive->reads_bundles = false;
         return ERR_OK;
     }
-    return err == ERR_OK
-               ? bundle_batch_decode(buffer_bytes(batch), index, count, forward_entry, counter)
-               : err;
+    TRY(err);
+    return bundle_batch_decode(buffer_bytes(batch), index, count, forward_entry, counter);
 }
 
 static enum err read_plain(struct archive *archive, uint64_t index, uint64_t count,
     struct buffer *batch, struct entry_counter *counter)
 {
-    enum err err =
-        call_server(archive, VERB_ENTRIES, (uint64_t[]){index, count, ENTRIES_BODIES}, 3, batch);
-
-    return err == ERR_OK ? log_cursor_decode_all(buffer_bytes(batch), forward_entry, counter) : err;
+    TRY(call_server(archive, VERB_ENTRIES, (uint64_t[]){index, count, ENTRIES_BODIES}, 3, batch));
+    return log_cursor_decode_all(buffer_bytes(batch), forward_entry, counter);
 }
 
 static enum err read_entries(struct archive *archive, uint64_t index, uint64_t entries_max,
@@ -105,16 +103,15 @@ static enum err read_entries(struct archive *archive, uint64_t index, uint64_t e
     AUTO(buffer_deinit) struct buffer batch = {.size_max = BATCH_SIZE + REPLY_PAYLOAD_MAX};
     struct entry_counter entry_counter = {.on_entry = on_entry, .data = data, .count = BATCH};
     uint64_t wanted = FIRST_BATCH;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && entry_counter.count > 0 && entries_max > 0) {
+    while (entry_counter.count > 0 && entries_max > 0) {
         entry_counter.count = 0;
         if (archive->reads_bundles) {
-            err = read_bundles(archive, index, entries_max, &batch, &entry_counter);
+            TRY(read_bundles(archive, index, entries_max, &batch, &entry_counter));
         }
-        if (err == ERR_OK && entry_counter.count == 0) {
-            err = read_plain(archive, index, entries_max < wanted ? entries_max : wanted, &batch,
-                &entry_counter);
+        if (entry_counter.count == 0) {
+            TRY(read_plain(archive, index, entries_max < wanted ? entries_max : wanted, &batch,
+                &entry_counter));
         }
         wanted = batch.size >= BATCH_SIZE ? entry_counter.count : 2 * wanted;
         wanted = wanted < BATCH ? wanted : BATCH;
@@ -122,22 +119,20 @@ static enum err read_entries(struct archive *archive, uint64_t index, uint64_t e
         entries_max -= entry_counter.count;
     }
     /* After a lost connection, the console may have moved to a server that lags behind. */
-    if (err == ERR_OK && entries_max > 0 && index <= archive->last_index) {
+    if (entries_max > 0 && index <= archive->last_index) {
         return error_set(archive->error, ERR_UNAVAILABLE,
             "the server does not have entry %llu yet: try again", (unsigned long long)index);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err get_floor(struct archive *archive, struct archive_floor *out_floor)
 {
     struct status_record record;
-    enum err err = console_status(archive->console, &record, archive->error);
 
-    if (err == ERR_OK) {
-        *out_floor = (struct archive_floor){.index = record.index_first};
-    }
-    return err;
+    TRY(console_status(archive->console, &record, archive->error));
+    *out_floor = (struct archive_floor){.index = record.index_first};
+    return ERR_OK;
 }
 
 /* -- Historical snapshots ---------------------------------------------------------------------- */
@@ -150,17 +145,14 @@ static enum err fetch_snapshot_part(struct archive *archive, uint64_t index, uin
     AUTO(buffer_deinit) struct buffer answer = {.size_max = REPLY_PAYLOAD_MAX};
     struct pack_reader reader;
     struct bytes content;
-    enum err err = call_server(archive, VERB_SHELF, (uint64_t[]){index, part}, 2, &answer);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(call_server(archive, VERB_SHELF, (uint64_t[]){index, part}, 2, &answer));
     pack_reader_init(&reader, buffer_bytes(&answer));
     pack_read_array_of(&reader, 2);
     *out_index = pack_read_uint(&reader, UINT64_MAX);
     content = pack_read_bin(&reader, ARCHIVE_SHELF_PART);
-    err = pack_reader_end(&reader);
-    return err == ERR_OK ? buffer_append(out_content, content.base, content.size) : err;
+    TRY(pack_reader_end(&reader));
+    return buffer_append(out_content, content.base, content.size);
 }
 
 static enum err shelf_next(struct archive *archive, uint64_t index, uint64_t *out_index)
@@ -232,9 +224,7 @@ enum err console_log_open(struct console *console, struct console_log *out_log, 
     enum err err = console_status(console, &record, error);
 
     *out_log = (struct console_log){0};
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     out_log->first = record.index_first;
     out_log->log = (struct past_log){.ops = &ops,
         .archive = calloc(1, sizeof *out_log->log.archive),

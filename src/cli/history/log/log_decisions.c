@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/shown_text.h"
+#include "base/try.h"
 #include "cli/data_log.h"
 #include "cli/history/log/console_log.h"
 #include "cli/progress.h"
@@ -47,9 +48,9 @@ enum err log_decisions_format(const struct decision_check *decision_check, struc
     }
     if (decision_check->difference.size > 0) {
         add(out, &err, "entry %" PRIu64 ": ", decision_check->last);
-        err = err == ERR_OK
-                  ? shown_text_append(buffer_bytes(&decision_check->difference), false, out)
-                  : err;
+        if (err == ERR_OK) {
+            err = shown_text_append(buffer_bytes(&decision_check->difference), false, out);
+        }
         add(out, &err, "\n");
     }
     add(out, &err, "entries %" PRIu64 " to %" PRIu64 ": %" PRIu64 " decision%s replayed, %s\n",
@@ -133,13 +134,8 @@ static enum err run(struct env *env, const struct arguments *arguments, struct p
     err = decision_check_run(&task, &decision_check);
     progress_deinit(&tracker.progress);
     *out_is_same = decision_check.difference.size == 0;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = log_decisions_format(&decision_check, &text);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(log_decisions_format(&decision_check, &text));
     printf("%.*s", (int)text.size, (const char *)text.base);
     return ERR_OK;
 }

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/map.h"
+#include "base/try.h"
 #include "history/replay/entries/command_body.h"
 #include "log/entry.h"
 #include "log/purge.h"
@@ -155,7 +156,6 @@ static enum err check_command(const struct log_outcome *outcome, const struct co
     struct command_reader reader;
     struct operation operation;
     enum err first = ERR_OK;
-    enum err err;
 
     command_body_read(body, &reader);
     while (command_reader_next(&reader, &operation)) {
@@ -163,14 +163,8 @@ static enum err check_command(const struct log_outcome *outcome, const struct co
             first = check_operation(outcome, object_key_bytes_of(&key), &operation);
         }
     }
-    err = command_reader_end(&reader);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = guard_test(reader.guards, may_hold, outcome);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(command_reader_end(&reader));
+    TRY(guard_test(reader.guards, may_hold, outcome));
     return first;
 }
 
@@ -182,13 +176,9 @@ static enum err step_operations(
     struct command_reader reader;
     struct operation operation;
     uint64_t revision = entry->revision;
-    enum err err;
 
     command_body_open_entry(&body, kind, entry);
-    err = check_command(outcome, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_command(outcome, &body));
     command_body_read(&body, &reader);
     while (command_reader_next(&reader, &operation)) {
         if (object_key_encode(&operation.key, &key) == ERR_OK) {

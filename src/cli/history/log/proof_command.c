@@ -10,6 +10,7 @@
 #include "base/pack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/console.h"
 #include "cli/console_proof.h"
 #include "cli/data_log.h"
@@ -44,12 +45,8 @@ static enum err on_proved_entry(void *data, const struct archive_entry *entry)
 static enum err resolve_entry(
     const struct past_log *log, struct proof_request *request, struct error *error)
 {
-    enum err err = request->revision != 0
-                       ? named_entry_find(log, request->revision, &request->index, error)
-                       : ERR_OK;
-
-    if (err != ERR_OK) {
-        return err;
+    if (request->revision != 0) {
+        TRY(named_entry_find(log, request->revision, &request->index, error));
     }
     /* If the entry is missing, the request for its proof says why. */
     if (request->index <= log->last_index &&
@@ -66,13 +63,12 @@ static enum err read_from_server(struct console *console, struct proof_request *
     struct buffer *out_answer, struct error *error)
 {
     AUTO(console_log_close) struct console_log log = {0};
-    enum err err = ERR_OK;
 
     if (request->path[0] == '\0') {
-        err = console_log_open(console, &log, error);
-        err = err == ERR_OK ? resolve_entry(&log.log, request, error) : err;
+        TRY(console_log_open(console, &log, error));
+        TRY(resolve_entry(&log.log, request, error));
     }
-    return err == ERR_OK ? console_proof_fetch(console, request->path, out_answer, error) : err;
+    return console_proof_fetch(console, request->path, out_answer, error);
 }
 
 /* Answer the request from a stopped server's data directory. Only archived entries are used,
@@ -84,30 +80,22 @@ static enum err read_from_directory(
     AUTO(data_log_close) struct data_log data_log = {0};
     AUTO(authority_deinit) struct authority authority = {0};
     AUTO(note_key_destroy) struct note_key *key = NULL;
+    struct past_log log;
     enum err err = env_posix_create(&env);
 
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
     }
-    err = data_log_open(env, dir, &data_log, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_log_open(env, dir, &data_log, error));
     authority_init(&authority, data_log.identity.cluster_id);
-    err = authority_load(env, dir, &authority, error);
-    if (err != ERR_OK) {
-        return err;
+    TRY(authority_load(env, dir, &authority, error));
+    TRY(prover_key(buffer_bytes(&authority.key), authority.cluster_name, &key, error));
+    log = (struct past_log){
+        .ops = data_log.ops, .archive = data_log.archive, .last_index = data_log.mark.index};
+    if (request->path[0] == '\0') {
+        TRY(resolve_entry(&log, request, error));
     }
-    err = prover_key(buffer_bytes(&authority.key), authority.cluster_name, &key, error);
-    if (err == ERR_OK) {
-        const struct past_log log = {
-            .ops = data_log.ops, .archive = data_log.archive, .last_index = data_log.mark.index};
-        err = request->path[0] == '\0' ? resolve_entry(&log, request, error) : ERR_OK;
-        if (err == ERR_OK) {
-            err = prover_respond(&log, key, bytes_of_string(request->path), out_answer, error);
-        }
-    }
-    return err;
+    return prover_respond(&log, key, bytes_of_string(request->path), out_answer, error);
 }
 
 /* Send `request` to a server or data directory, apply the optional `finish`, and print the
@@ -130,7 +118,9 @@ static enum exit_code fetch_and_print(const struct arguments *arguments, const c
         err = read_from_directory(arguments->data, request, &answer, &error);
     } else {
         err = console_open(&console, arguments, &error);
-        err = err == ERR_OK ? read_from_server(&console, request, &answer, &error) : err;
+        if (err == ERR_OK) {
+            err = read_from_server(&console, request, &answer, &error);
+        }
     }
     if (err == ERR_OK && finish != NULL) {
         err = finish(&answer, since, &error);
@@ -163,11 +153,9 @@ static enum err finish_proof(struct buffer *answer, struct bytes since, struct e
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct inclusion_proof inclusion_proof;
     struct checkpoint log, before;
-    enum err err = inclusion_proof_decode(buffer_bytes(answer), &arena, &inclusion_proof, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(inclusion_proof_decode(buffer_bytes(answer), &arena, &inclusion_proof, error));
     if (since.size > 0) {
         if (checkpoint_decode(since, &before) != ERR_OK ||
             checkpoint_decode(inclusion_proof.checkpoint, &log) != ERR_OK) {
@@ -184,7 +172,9 @@ static enum err finish_proof(struct buffer *answer, struct bytes since, struct e
     inclusion_proof.since = since;
     buffer_clear(answer);
     err = inclusion_proof_encode(&inclusion_proof, &arena, answer);
-    err = err == ERR_OK ? buffer_append(answer, "\n", 1) : err;
+    if (err == ERR_OK) {
+        err = buffer_append(answer, "\n", 1);
+    }
     return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
 }
 
@@ -241,10 +231,11 @@ static enum err print_entry(const struct inclusion_proof *inclusion_proof, struc
     char text[PATH_SIZE + TIMESTAMP_SIZE];
     bool is_command = entry_header_decode(inclusion_proof->content, &header) == ERR_OK;
     int size = snprintf(text, sizeof text, "entry %" PRIu64, inclusion_proof->entry);
-    enum err err = buffer_append(out, text, (size_t)size);
+    enum err err;
 
-    if (err != ERR_OK || !is_command) {
-        return err;
+    TRY(buffer_append(out, text, (size_t)size));
+    if (!is_command) {
+        return ERR_OK;
     }
     timestamp_write(header.time_ms, time);
     err = buffer_append(out, " (", 2);
@@ -256,7 +247,8 @@ static enum err print_entry(const struct inclusion_proof *inclusion_proof, struc
         err = buffer_append(out, author.base, author.size);
     }
     size = snprintf(text, sizeof text, ", %s)", time);
-    return err == ERR_OK ? buffer_append(out, text, (size_t)size) : err;
+    TRY(err);
+    return buffer_append(out, text, (size_t)size);
 }
 
 static bool has_checkpoint(const struct since_file *since, const struct checkpoint *expected)
@@ -277,13 +269,9 @@ static enum err check_across_keys(struct inclusion_proof proof, const struct not
     struct checkpoint *out_log, struct checkpoint *out_before, struct error *error)
 {
     const struct bytes since = proof.since;
-    enum err err;
 
     proof.since = bytes_of(NULL, 0);
-    err = inclusion_proof_check(&proof, key, out_log, out_before, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(inclusion_proof_check(&proof, key, out_log, out_before, error));
     if (checkpoint_decode(since, out_before) != ERR_OK ||
         !bytes_are_equal(out_before->origin, out_log->origin) ||
         !merkle_has_prefix(
@@ -304,24 +292,18 @@ static enum err check_proof(const struct arguments *arguments, struct checking *
     struct checkpoint log, before;
     char text[2 * PATH_SIZE + NOTE_NAME_MAX];
     int size;
-    enum err err = inclusion_proof_decode(
-        buffer_bytes(&checking->proof), &checking->arena, &inclusion_proof, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(inclusion_proof_decode(
+        buffer_bytes(&checking->proof), &checking->arena, &inclusion_proof, error));
     /* A proof from the API has the consistency hashes, but not the earlier checkpoint. */
     if (inclusion_proof.since.size == 0 && inclusion_proof.prefix.count > 0) {
         inclusion_proof.since = checking->since.last;
     }
     if (arguments->since != NULL && inclusion_proof.since.size > 0 &&
         note_open(checking->verifier, inclusion_proof.since, &(struct bytes){0}) != ERR_OK) {
-        err = check_across_keys(inclusion_proof, checking->verifier, &log, &before, error);
+        TRY(check_across_keys(inclusion_proof, checking->verifier, &log, &before, error));
     } else {
-        err = inclusion_proof_check(&inclusion_proof, checking->verifier, &log, &before, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(inclusion_proof_check(&inclusion_proof, checking->verifier, &log, &before, error));
     }
     if (arguments->since != NULL && !has_checkpoint(&checking->since, &before)) {
         return error_set(error, ERR_CORRUPT,
@@ -329,15 +311,12 @@ static enum err check_proof(const struct arguments *arguments, struct checking *
             arguments->since);
     }
     checking->proved = inclusion_proof;
-    err = print_entry(&inclusion_proof, out);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(print_entry(&inclusion_proof, out));
     size = snprintf(text, sizeof text, " is in the log of %" PRIu64 " entries of %s", log.size,
         note_key_name(checking->verifier));
-    err = buffer_append(out, text, (size_t)size);
-    if (err != ERR_OK || before.size == 0) {
-        return err;
+    TRY(buffer_append(out, text, (size_t)size));
+    if (before.size == 0) {
+        return ERR_OK;
     }
     snprintf(text, sizeof text, ", which begins with the %" PRIu64 " entries of ", before.size);
     return buffer_append_texts(
@@ -350,38 +329,27 @@ static enum err check_checkpoint(const struct arguments *arguments, struct check
 {
     struct checkpoint log;
     char text[PATH_SIZE + NOTE_NAME_MAX];
-    enum err err = inclusion_proof_open(
-        checking->verifier, buffer_bytes(&checking->proof), arguments->operands[0], &log, error);
-    int size = err == ERR_OK
-                   ? snprintf(text, sizeof text, "the log of %s had these %" PRIu64 " entries",
-                         note_key_name(checking->verifier), log.size)
-                   : 0;
+    int size;
 
-    return err == ERR_OK ? buffer_append(out, text, (size_t)size) : err;
+    TRY(inclusion_proof_open(
+        checking->verifier, buffer_bytes(&checking->proof), arguments->operands[0], &log, error));
+    size = snprintf(text, sizeof text, "the log of %s had these %" PRIu64 " entries",
+        note_key_name(checking->verifier), log.size);
+    return buffer_append(out, text, (size_t)size);
 }
 
 static enum err check(const struct arguments *arguments, struct checking *checking,
     struct buffer *out, struct error *error)
 {
-    enum err err = since_file_read_text(arguments->public_key, &checking->key, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(since_file_read_text(arguments->public_key, &checking->key, error));
     err = note_key_read(buffer_bytes(&checking->key), &checking->verifier, error);
     error_prefix(error, "%s", arguments->public_key);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = since_file_read_text(arguments->operands[0], &checking->proof, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(since_file_read_text(arguments->operands[0], &checking->proof, error));
     if (arguments->since != NULL) {
-        err = since_file_read(arguments->since, &checking->since, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(since_file_read(arguments->since, &checking->since, error));
     }
     if (checking->proof.size == 0) {
         return error_set(error, ERR_MALFORMED, "%s is empty", arguments->operands[0]);

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "security/note.h"
 #include "server/config/key_file.h"
 
@@ -39,14 +40,9 @@ static int compare_sizes(const void *a, const void *b)
 enum err since_file_read_text(const char *path, struct buffer *out_text, struct error *error)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
-    enum err err = env_posix_create(&env);
 
-    if (err == ERR_OK) {
-        err = key_file_read(env, path, out_text, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_posix_create(&env));
+    TRY(key_file_read(env, path, out_text, error));
     /* A whole signature ends with base64 padding. One that a crash cut short stays incomplete. */
     return out_text->size > 0 && out_text->base[out_text->size - 1] == '='
                ? buffer_append(out_text, "\n", 1)

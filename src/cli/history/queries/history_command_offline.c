@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/data_log.h"
 #include "server/history/secret_reader.h"
 #include "server/seal_file.h"
@@ -26,11 +27,8 @@ enum err history_command_query_offline(const char *dir, const struct query_quest
     struct error ignored = {0};
     enum err err = env_posix_create(&env);
 
-    err = err == ERR_OK ? data_log_open(env, dir, &data_log, error)
-                        : error_set(error, err, "%s", err_text(err));
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err == ERR_OK ? data_log_open(env, dir, &data_log, error)
+                      : error_set(error, err, "%s", err_text(err)));
     log = (struct past_log){.ops = data_log.ops,
         .archive = data_log.archive,
         .tail = data_log.tail,

@@ -4,6 +4,7 @@
  */
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
 #include "cli/log_text.h"
@@ -88,6 +89,7 @@ static enum err print_entry(struct history_printer *writing, const struct doc *i
         err = change_print_stat(&print, items, &text);
         print_paragraph(&text);
     }
+    TRY(err);
     for (uint32_t i = 0; err == ERR_OK && i < items->count; i++) {
         const struct doc *item = &items->elements[i];
 
@@ -120,7 +122,9 @@ void history_command_write_patches(struct history_printer *writing, const struct
             tree_append(
                 tree, &entry, items->elements[writing->arguments->watch ? first + i : end - 1 - i]);
         }
-        tree->err = tree->err == ERR_OK ? print_entry(writing, &entry) : tree->err;
+        if (tree->err == ERR_OK) {
+            tree->err = print_entry(writing, &entry);
+        }
     }
 }
 

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/history_command.h"
 #include "cli/history/kubectl/kubectl_call.h"
@@ -48,19 +49,19 @@ static enum err print_changes(struct watch *watch, struct arena *arena, const st
     buffer_clear(&printer->table.text);
     watch->on_answered(printer, &answer);
     printer->is_continued = true;
-    return printer->tree.err == ERR_OK ? text_table_print(&printer->table) : printer->tree.err;
+    TRY(printer->tree.err);
+    return text_table_print(&printer->table);
 }
 
 static enum err poll_once(struct watch *watch)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct doc answer = doc_null();
-    enum err err = history_command_query_history(&watch->arguments, &arena, &answer, &watch->error);
-    const struct doc *items = GET(&answer, HistoryResult.items);
+    const struct doc *items;
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(history_command_query_history(&watch->arguments, &arena, &answer, &watch->error));
+    items = GET(&answer, HistoryResult.items);
     if (GET_BOOL(&answer, HistoryResult.more) && tree_count(items) > 0) {
         word_wrap_format(stderr,
             "Changes before the next one are left out: list them with --to %lld.",
@@ -86,9 +87,10 @@ static enum err poll_once(struct watch *watch)
 static enum err follow(struct watch *watch)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
-    enum err err = env_posix_create(&env);
+    enum err err;
 
-    err = err == ERR_OK ? poll_once(watch) : err;
+    TRY(env_posix_create(&env));
+    err = poll_once(watch);
     if (err != ERR_OK) {
         return err;
     }
@@ -129,7 +131,9 @@ enum exit_code history_command_watch(
             (const char *)text_format(&arena, "%.*s", TEXT_OF(namespace)).base;
     }
     text_table_init(&watch.printer.table);
-    err = err == ERR_OK ? follow(&watch) : err;
+    if (err == ERR_OK) {
+        err = follow(&watch);
+    }
     text_table_deinit(&watch.printer.table);
     if (err != ERR_OK && err != ERR_REFUSED) { /* ERR_REFUSED is already printed. */
         shown_text_print_error("history", err, &watch.error);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/console_query.h"
 #include "cli/history/log/console_entries.h"
@@ -76,11 +77,8 @@ enum err erasure_survey_choose(struct console *console, char out_address[ENV_ADD
     uint64_t *out_state, struct error *error)
 {
     struct status_record asked, best, record;
-    enum err err = console_query_status(console, &asked, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_query_status(console, &asked, error));
     best = asked;
     out_address[0] = '\0';
     for (uint32_t i = 0; i < asked.replica.members_count; i++) {
@@ -108,9 +106,9 @@ enum err erasure_survey_choose(struct console *console, char out_address[ENV_ADD
 enum err erasure_survey_check_retained(struct console *console, uint64_t index, struct error *error)
 {
     struct status_record asked, record;
-    enum err err = console_query_status(console, &asked, error);
 
-    for (uint32_t i = 0; err == ERR_OK && i < asked.replica.members_count; i++) {
+    TRY(console_query_status(console, &asked, error));
+    for (uint32_t i = 0; i < asked.replica.members_count; i++) {
         AUTO(connection_deinit) struct connection other = {0};
         const struct replica_member *member = &asked.replica.members[i];
 
@@ -118,13 +116,13 @@ enum err erasure_survey_check_retained(struct console *console, uint64_t index, 
             connection_open(&other, console, member) &&
             read_status(&other.console, member->id, &record) && record.index_first > index &&
             !record.replica.repair.lacks_history) {
-            err = error_set(error, ERR_GONE,
+            return error_set(error, ERR_GONE,
                 "nothing was erased: server %" PRIu64 " has already dropped entry %" PRIu64
                 ", so its oldest snapshot would keep the data; use reckon redact",
                 member->id, index);
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- After the commit -------------------------------------------------------------------------- */

@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "base/memory_budget.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/apply/apply_input.h"
 #include "cli/console_query.h"
 #include "cli/history/log/console_entries.h"
@@ -125,13 +126,12 @@ static enum err find_subject(struct redacting *redacting, const struct arguments
         .namespace =
             bytes_of_string(arguments->namespace != NULL ? arguments->namespace : "default")};
     struct query_subject *subject = &redacting->subject;
-    enum err err;
 
     (void)text_next(&question.name, '/', &question.type);
-    err = query_question_resolve(&question, redacting->types, subject, &redacting->error);
-    return err == ERR_OK && (subject->kind == NULL || subject->name.size == 0)
+    TRY(query_question_resolve(&question, redacting->types, subject, &redacting->error));
+    return subject->kind == NULL || subject->name.size == 0
                ? error_set(&redacting->error, ERR_INVALID, "specify one object as TYPE/NAME")
-               : err;
+               : ERR_OK;
 }
 
 static bool is_builtin(const char *operand)
@@ -150,26 +150,20 @@ static enum err read_latest(struct redacting *redacting)
     enum err err = console_query_status(&redacting->console, &status, &redacting->error);
 
     console_log_close(&redacting->log);
-    if (err == ERR_OK) {
-        err = console_log_open(&redacting->console, &redacting->log, &redacting->error);
-    }
-    if (err == ERR_OK) {
-        console_log_skip_hashes(&redacting->log);
-    }
-    return err;
+    TRY(err);
+    TRY(console_log_open(&redacting->console, &redacting->log, &redacting->error));
+    console_log_skip_hashes(&redacting->log);
+    return ERR_OK;
 }
 
 static enum err connect_to_longest_history(
     struct redacting *redacting, const struct arguments *arguments)
 {
-    enum err err = console_open(&redacting->console, arguments, &redacting->error);
-
-    if (err == ERR_OK) {
-        err = erasure_survey_choose(
-            &redacting->console, redacting->address, &redacting->oldest_state, &redacting->error);
-    }
-    if (err != ERR_OK || redacting->address[0] == '\0') {
-        return err;
+    TRY(console_open(&redacting->console, arguments, &redacting->error));
+    TRY(erasure_survey_choose(
+        &redacting->console, redacting->address, &redacting->oldest_state, &redacting->error));
+    if (redacting->address[0] == '\0') {
+        return ERR_OK;
     }
     fprintf(
         stderr, "Searching the server at %s, which has more of the history.\n", redacting->address);
@@ -201,16 +195,15 @@ static enum err open_log(
     struct redacting *redacting, const struct arguments *arguments, bool reads_types)
 {
     struct error *error = &redacting->error;
-    enum err err = connect_to_longest_history(redacting, arguments);
+    enum err err;
 
-    if (err == ERR_OK && arguments->yes && arguments->data != NULL) {
-        err = lock_data_dir(redacting, arguments->data);
+    TRY(connect_to_longest_history(redacting, arguments));
+    if (arguments->yes && arguments->data != NULL) {
+        TRY(lock_data_dir(redacting, arguments->data));
     }
-    if (err == ERR_OK) {
-        err = read_latest(redacting);
-    }
-    if (err != ERR_OK || !reads_types) {
-        return err;
+    TRY(read_latest(redacting));
+    if (!reads_types) {
+        return ERR_OK;
     }
     err = query_read_types(&redacting->log.log, &redacting->types);
     return err == ERR_OK ? err : error_set(error, err, "cannot read the CRDs: %s", err_text(err));
@@ -221,14 +214,12 @@ static enum err load_keys(struct redacting *redacting, const struct arguments *a
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
     struct env *env = redacting->console.env;
     struct error *error = &redacting->error;
-    enum err err;
 
     seal_keys_init(&redacting->roots, NULL);
     seal_keys_init(&redacting->keys, &redacting->roots);
     if (arguments->seal_key != NULL) {
-        err = key_file_read(env, arguments->seal_key, &text, error);
-        return err == ERR_OK ? seal_file_decode(buffer_bytes(&text), &redacting->roots, error)
-                             : err;
+        TRY(key_file_read(env, arguments->seal_key, &text, error));
+        return seal_file_decode(buffer_bytes(&text), &redacting->roots, error);
     }
     if (arguments->data != NULL) {
         return seal_file_load(env, arguments->data, &redacting->roots, error);
@@ -271,9 +262,9 @@ static enum err read_live(void *data, struct bytes key, struct object **out_obje
     enum err err = object_key_decode(key, &query.key);
 
     *out_object = NULL;
-    return err == ERR_OK ? console_query_read(&redacting->console, &query, on_object_read, &live,
-                               &redacting->error)
-                         : err;
+    TRY(err);
+    return console_query_read(
+        &redacting->console, &query, on_object_read, &live, &redacting->error);
 }
 
 static enum err on_later_entry(void *data, const struct archive_entry *entry, struct error *error)
@@ -305,10 +296,7 @@ static enum err search(struct redacting *redacting,
             return result;
         }
         redacting->error = (struct error){0};
-        err = read_latest(redacting);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(read_latest(redacting));
     }
     return error_set(&redacting->error, ERR_CONFLICT, "other redactions disturbed every search");
 }
@@ -316,11 +304,9 @@ static enum err search(struct redacting *redacting,
 /* Plan for the same values on the log as it is now. */
 static enum err plan_again(struct redacting *redacting)
 {
-    enum err err;
-
     redacting->error = (struct error){0};
-    err = read_latest(redacting);
-    return err == ERR_OK ? search(redacting, redaction_plan_again) : err;
+    TRY(read_latest(redacting));
+    return search(redacting, redaction_plan_again);
 }
 
 /* After ERR_BUSY, let the server finish the earlier redaction, and plan again. */
@@ -357,15 +343,9 @@ static enum err plan(struct redacting *redacting, const struct arguments *argume
         .read_live = read_live,
         .data = redacting};
     unsigned level = LEVEL_FIRST;
-    enum err err = load_keys(redacting, arguments);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = console_entries_level(&redacting->console, &level, &redacting->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(load_keys(redacting, arguments));
+    TRY(console_entries_level(&redacting->console, &level, &redacting->error));
     if (level < LEVEL_ORIGINS) {
         return error_set(&redacting->error, ERR_VERSION,
             "not all servers support this: see reckon version --cluster");
@@ -396,15 +376,14 @@ static enum err check_servers(struct redacting *redacting)
         .limit = STATE_QUERY_LIST_MAX};
     const struct redaction *redaction = &redacting->redaction;
     bool has_old = !redaction->options.has_replacements;
-    enum err err;
 
     if (redaction->entries_total <= OLD_ENTRIES_MAX) {
         return ERR_OK;
     }
-    err =
-        console_query_read(&redacting->console, &query, on_level_read, &has_old, &redacting->error);
-    if (err != ERR_OK || !has_old) {
-        return err;
+    TRY(console_query_read(
+        &redacting->console, &query, on_level_read, &has_old, &redacting->error));
+    if (!has_old) {
+        return ERR_OK;
     }
     return error_set(&redacting->error, ERR_VERSION,
         "nothing was erased: the values are in %" PRIu64 " entries, and servers before 0.6.0 can "
@@ -414,11 +393,7 @@ static enum err check_servers(struct redacting *redacting)
 
 static enum err plan_rest(struct redacting *redacting)
 {
-    enum err err = await_earlier(redacting, plan_again(redacting));
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(await_earlier(redacting, plan_again(redacting)));
     if (redact_command_count(&redacting->redaction, REDACTION_LIVE) > 0) {
         return error_set(&redacting->error, ERR_INVALID, "a live object has the value again");
     }
@@ -436,23 +411,18 @@ static enum err commit_round(struct redacting *redacting)
             return err;
         }
         fprintf(stderr, "Searching again, because of another redaction or a new leader.\n");
-        err = plan_rest(redacting);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(plan_rest(redacting));
     }
     return error_set(&redacting->error, ERR_CONFLICT, "other redactions went first every time");
 }
 
 static enum err next_round(struct redacting *redacting)
 {
-    enum err err;
-
     if (!redact_command_await(&redacting->redaction, &redacting->console, false)) {
         return error_set(&redacting->error, ERR_TIMEOUT, "the server makes no progress");
     }
-    err = plan_rest(redacting);
-    return err == ERR_OK ? commit_round(redacting) : err;
+    TRY(plan_rest(redacting));
+    return commit_round(redacting);
 }
 
 static enum err await_servers(struct redacting *redacting)
@@ -498,17 +468,14 @@ static enum err erase(struct redacting *redacting)
     if (redaction->entries.size == 0) {
         printf("redaction committed; every server will erase the values from its snapshots\n");
     }
-    err = await_servers(redacting);
-    if (err == ERR_OK) {
-        printf("every server has erased the values\n");
-    }
-    return err;
+    TRY(await_servers(redacting));
+    printf("every server has erased the values\n");
+    return ERR_OK;
 }
 
 static enum err execute_plan(struct redacting *redacting, const struct arguments *arguments)
 {
     struct redaction *redaction = &redacting->redaction;
-    enum err err;
 
     redact_command_print_erased(redaction, redacting->types);
     redact_command_print_remaining(redaction, redacting->types);
@@ -523,25 +490,20 @@ static enum err execute_plan(struct redacting *redacting, const struct arguments
         return error_set(
             &redacting->error, ERR_NOT_FOUND, "the retained log has no copy that can be erased");
     }
-    err = check_servers(redacting);
-    if (err == ERR_OK) {
-        err = redact_command_commit(redaction, &redacting->console, true, &redacting->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_servers(redacting));
+    TRY(redact_command_commit(redaction, &redacting->console, true, &redacting->error));
     redact_command_print_recipients(
         redaction, &redacting->console, redacting->backup.store != NULL);
     if (!arguments->yes) {
         return ERR_OK;
     }
-    err = erase(redacting);
-    if (err == ERR_OK && redact_command_count(redaction, REDACTION_OUTSIDE) > 0) {
+    TRY(erase(redacting));
+    if (redact_command_count(redaction, REDACTION_OUTSIDE) > 0) {
         (void)fflush(stdout);
         fprintf(stderr, "Warning: the copies that are listed above remain. To erase them, change "
                         "the live objects and run reckon redact --value-stdin.\n");
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The servers come first, because only they show the values to users. */

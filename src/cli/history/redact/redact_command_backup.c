@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/redact/redact_command.h"
 #include "cli/recovery/backup_flags.h"
@@ -59,10 +60,11 @@ static enum err add_plan(struct backup_redactions *redactions, const struct reda
                 item->index);
         }
     }
-    for (size_t i = 0; err == ERR_OK && i < redaction->masks.size / sizeof *masks; i++) {
-        err = backup_redactions_add_mask(redactions, &masks[i], place);
+    TRY(err);
+    for (size_t i = 0; i < redaction->masks.size / sizeof *masks; i++) {
+        TRY(backup_redactions_add_mask(redactions, &masks[i], place));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err search_range(const struct pass *pass, const struct backup_history *history,
@@ -75,22 +77,19 @@ static enum err search_range(const struct pass *pass, const struct backup_histor
         .range = *range,
         .prefers_originals = pass->erasure == NULL};
     struct past_log log;
-    enum err err = backup_archive_open(&archive, &log);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_archive_open(&archive, &log));
     if (pass->erasure == NULL) {
         return redaction_select_backup(pass->redaction, &log);
     }
-    err = redaction_plan_backup(pass->redaction, &log);
-    if (err == ERR_OK && redact_command_count(pass->redaction, REDACTION_UNSEARCHED) > 0) {
+    TRY(redaction_plan_backup(pass->redaction, &log));
+    if (redact_command_count(pass->redaction, REDACTION_UNSEARCHED) > 0) {
         fprintf(stderr,
             "Warning: %zu objects in the backup were searched only in part, because "
             "they cannot be decrypted or are too large to decode.\n",
             redact_command_count(pass->redaction, REDACTION_UNSEARCHED));
     }
-    return err == ERR_OK ? add_plan(redactions, pass->redaction) : err;
+    return add_plan(redactions, pass->redaction);
 }
 
 static enum err visit_timeline(const struct pass *pass, uint64_t timeline)
@@ -127,15 +126,14 @@ static enum err list(struct redact_backup *backup, struct error *error)
         *error = (struct error){0};
         err = backup_catalog_load(&backup->catalog, store, error);
     }
-    for (size_t i = 0; err == ERR_OK && i < catalog->owners_count; i++) {
+    TRY(err);
+    for (size_t i = 0; i < catalog->owners_count; i++) {
         if (memcmp(catalog->owners[i].key_id, seal_key_id(backup->key), SEAL_ID_SIZE) == 0) {
             return ERR_OK;
         }
     }
-    return err != ERR_OK ? err
-                         : error_set(error, ERR_IO,
-                               "%s has no backup of this cluster; name it with --backup-to",
-                               store->options.url);
+    return error_set(error, ERR_IO, "%s has no backup of this cluster; name it with --backup-to",
+        store->options.url);
 }
 
 /* Each timeline is listed anew, because the erasure of its parent renames snapshots. */
@@ -173,21 +171,16 @@ static enum err open_store(
     enum err err = backup_flags_store(arguments, arguments->backup_to, &options, error);
 
     buffer_init(&backup->settings, DATA_FILE_SIZE_MAX);
-    if (err == ERR_OK && arguments->backup_to == NULL) {
-        err = backup_destination_load(
-            console->env, arguments->data, &backup->settings, &options, error);
+    TRY(err);
+    if (arguments->backup_to == NULL) {
+        TRY(backup_destination_load(
+            console->env, arguments->data, &backup->settings, &options, error));
     }
-    if (err == ERR_OK) {
-        err = data_dir_read(
-            console->env, arguments->data, DATA_FILE_AUTHORITY_KEY, &authority, error);
-    }
-    if (err == ERR_OK) {
-        err = backup_key_derive(buffer_bytes(&authority), &backup->key, error);
-    }
+    TRY(data_dir_read(console->env, arguments->data, DATA_FILE_AUTHORITY_KEY, &authority, error));
+    TRY(backup_key_derive(buffer_bytes(&authority), &backup->key, error));
     options.retries = RETRIES;
     options.includes_deleted = true;
-    return err == ERR_OK ? backup_store_open(console->env, &options, NULL, &backup->store, error)
-                         : err;
+    return backup_store_open(console->env, &options, NULL, &backup->store, error);
 }
 
 void redact_backup_open(
@@ -215,11 +208,8 @@ static enum err await_shipping(struct console *console, struct error *error)
 
     for (;;) {
         struct status_record status;
-        enum err err = console_status(console, &status, error);
 
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(console_status(console, &status, error));
         backup_status_ask_leader(console, &status);
         index = index != 0 ? index : status.replica.applied_index;
         if (status.backup.state == STATUS_BACKUP_NONE || status.backup.index >= index) {

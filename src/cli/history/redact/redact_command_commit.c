@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/log/console_entries.h"
 #include "cli/history/redact/redact_command.h"
@@ -52,15 +53,13 @@ static enum err purge_batch(struct commit *commit, const struct buffer *all, siz
         err = purge_encode(&purge, &body);
         return err == ERR_OK ? err : fail_to_encode(commit, err);
     }
-    err = console_entries_purge(commit->console, &purge, commit->planned, &outcome, commit->error);
-    if (err == ERR_OK) {
-        commit->planned = outcome.index;
-        printf("redaction committed as entry %" PRIu64
-               "; every server will erase the values from %" PRIu32 " entries\n",
-            outcome.index, purge.count);
-        (void)fflush(stdout);
-    }
-    return err;
+    TRY(console_entries_purge(commit->console, &purge, commit->planned, &outcome, commit->error));
+    commit->planned = outcome.index;
+    printf("redaction committed as entry %" PRIu64
+           "; every server will erase the values from %" PRIu32 " entries\n",
+        outcome.index, purge.count);
+    (void)fflush(stdout);
+    return ERR_OK;
 }
 
 /* Commit the next batch of masks, which make each server erase the values from its own historical
@@ -99,19 +98,18 @@ enum err redact_command_commit(const struct redaction *redaction, struct console
         .error = error};
     const struct tombstone_mask *masks = (const void *)redaction->masks.base;
     size_t count = redaction->masks.size / sizeof *masks;
-    enum err err = ERR_OK;
 
-    for (size_t next = 0; err == ERR_OK && next < count;) {
-        err = mask_batch(&commit, masks, count, &next);
+    for (size_t next = 0; next < count;) {
+        TRY(mask_batch(&commit, masks, count, &next));
     }
     count = redaction->entries.size / sizeof(struct redaction_entry);
-    for (size_t next = 0; err == ERR_OK && next < count;) {
-        err = purge_batch(&commit, &redaction->entries, &next);
+    for (size_t next = 0; next < count;) {
+        TRY(purge_batch(&commit, &redaction->entries, &next));
     }
-    if (err == ERR_OK && redaction->source_mask.key.size > 0) {
-        err = mask_batch(&commit, &redaction->source_mask, 1, &(size_t){0});
+    if (redaction->source_mask.key.size > 0) {
+        TRY(mask_batch(&commit, &redaction->source_mask, 1, &(size_t){0}));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err on_entry_read(void *data, const struct archive_entry *entry, struct error *error)

@@ -11,6 +11,7 @@
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/history/history_command.h"
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/history/rollback/plan_deletions.h"
@@ -88,9 +89,7 @@ static enum err read_plan(struct rollback *rollback)
         rollback->error = (struct error){0};
         return ERR_OK;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     copy = bytes_of(arena_copy(&rollback->arena, buffer_bytes(&text)), text.size);
     err = copy.base == NULL
               ? ERR_NO_MEMORY
@@ -157,13 +156,12 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
     } else if (rollback_command_is_revert(arguments)) {
         err = rollback_command_read_revision(rollback, &request, &objects);
     }
+    TRY(err);
     for (int i = 0; err == ERR_OK && i < arguments->operands_count; i++) {
         err = read_object(rollback, arguments->operands[i], &object);
         tree_append(tree, &objects, object);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (objects.count > 0) {
         SET_FIELD(tree, &request, RollbackRequest.objects, objects);
     }
@@ -193,10 +191,9 @@ static bool needs_newer_server(const struct doc *answer)
 
 static enum err post(struct rollback *rollback, const struct doc *request, struct doc *out_answer)
 {
-    const enum err err = rollback_command_post(rollback, request, &rollback->arena, out_answer);
-
-    return err != ERR_OK || !needs_newer_server(out_answer)
-               ? err
+    TRY(rollback_command_post(rollback, request, &rollback->arena, out_answer));
+    return !needs_newer_server(out_answer)
+               ? ERR_OK
                : error_set(&rollback->error, ERR_INVALID,
                      "nothing was changed: this plan takes several entries, so a server before "
                      "0.8.0 needs a client of its own version");
@@ -398,10 +395,10 @@ static enum err preview(struct rollback *rollback, struct doc *request)
     struct tree *tree = &rollback->tree;
     struct doc plan = doc_null();
     struct bytes deletions;
-    enum err err = post_dry_run(rollback, request, &plan);
 
-    if (err != ERR_OK || GET_BOOL(&plan, RollbackResult.mirror)) {
-        return err;
+    TRY(post_dry_run(rollback, request, &plan));
+    if (GET_BOOL(&plan, RollbackResult.mirror)) {
+        return ERR_OK;
     }
     if (rollback->arguments->moment != NULL) { /* A relative time moves on. */
         SET_FIELD(tree, request, RollbackRequest.to, doc_int(GET_INT(&plan, RollbackResult.to)));
@@ -427,11 +424,9 @@ static enum err preview(struct rollback *rollback, struct doc *request)
 static enum err preview_revert(struct rollback *rollback, struct doc *request)
 {
     struct doc plan = doc_null();
-    enum err err = post_dry_run(rollback, request, &plan);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(post_dry_run(rollback, request, &plan));
     SET_FIELD(&rollback->tree, request, RollbackRequest.plan,
         doc_string(GET_TEXT(&plan, RollbackResult.plan)));
     err = rollback_command_check_revert(rollback, &plan);
@@ -475,7 +470,6 @@ static enum err apply_to_source(struct rollback *rollback, const struct doc *ans
 {
     const struct bytes deletions =
         is_guarded(rollback) ? find_critical(rollback, answer) : bytes_of(NULL, 0);
-    enum err err;
 
     if (!GET_BOOL(answer, RollbackResult.mirror)) {
         return error_set(&rollback->error, ERR_INVALID,
@@ -490,11 +484,11 @@ static enum err apply_to_source(struct rollback *rollback, const struct doc *ans
     if (deletions.size > 0 && confirm(rollback, deletions) != ERR_OK) {
         return ERR_CANCELED;
     }
-    err = source_rollback_apply(rollback->arguments, answer, &rollback->error);
-    if (err == ERR_OK && GET_COUNT(answer, RollbackResult.changes) > 0) {
+    TRY(source_rollback_apply(rollback->arguments, answer, &rollback->error));
+    if (GET_COUNT(answer, RollbackResult.changes) > 0) {
         print_outcome(rollback, answer);
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- The command ------------------------------------------------------------------------------- */
@@ -581,27 +575,21 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     const struct arguments *arguments = rollback->arguments;
     struct doc request = doc_null(), answer = doc_null();
     bool is_mirror;
-    enum err err = make_request(rollback, only_gone, &request);
 
-    if (err == ERR_OK && rollback_command_is_revert(arguments)) {
-        err = preview_revert(rollback, &request);
+    TRY(make_request(rollback, only_gone, &request));
+    if (rollback_command_is_revert(arguments)) {
+        TRY(preview_revert(rollback, &request));
     }
     /* An older server would delete the objects to replace at once. */
-    if (err == ERR_OK && arguments->apply_to == NULL &&
+    if (arguments->apply_to == NULL &&
         (is_guarded(rollback) || (arguments->replace && !arguments->dry_run))) {
-        err = preview(rollback, &request);
+        TRY(preview(rollback, &request));
     }
-    if (err == ERR_OK) {
-        err = post(rollback, &request, &answer);
-    }
-    if (err == ERR_OK && GET_INT(&answer, RollbackResult.entries) > 0 && arguments->dry_run) {
+    TRY(post(rollback, &request, &answer));
+    if (GET_INT(&answer, RollbackResult.entries) > 0 && arguments->dry_run) {
         warn_of_parts(rollback, &answer);
-    } else if (err == ERR_OK && GET_INT(&answer, RollbackResult.entries) > 0 &&
-               arguments->apply_to == NULL) {
-        err = commit_parts(rollback, &answer);
-    }
-    if (err != ERR_OK) {
-        return err;
+    } else if (GET_INT(&answer, RollbackResult.entries) > 0 && arguments->apply_to == NULL) {
+        TRY(commit_parts(rollback, &answer));
     }
     if (arguments->reason != NULL && GET_TEXT(&answer, RollbackResult.reason).size == 0) {
         word_wrap_format(stderr, "Warning: the server is too old to record the reason.");
@@ -611,15 +599,14 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     }
     is_mirror = GET_BOOL(&answer, RollbackResult.mirror);
     if (arguments->apply_to != NULL) {
-        err = apply_to_source(rollback, &answer);
+        TRY(apply_to_source(rollback, &answer));
     } else {
         print_response(rollback, &answer);
     }
-    if (err == ERR_OK && (arguments->fail_on_breakage || arguments->fail_on_uncertain)) {
-        err = plan_print_check_breakage(&answer, arguments->fail_on_uncertain, &rollback->error);
+    if (arguments->fail_on_breakage || arguments->fail_on_uncertain) {
+        TRY(plan_print_check_breakage(&answer, arguments->fail_on_uncertain, &rollback->error));
     }
-    return err == ERR_OK && !is_mirror && GET_INT(&answer, RollbackResult.refused) > 0 ? ERR_REFUSED
-                                                                                       : err;
+    return !is_mirror && GET_INT(&answer, RollbackResult.refused) > 0 ? ERR_REFUSED : ERR_OK;
 }
 
 enum exit_code rollback_command_run(const struct arguments *arguments, bool only_gone)

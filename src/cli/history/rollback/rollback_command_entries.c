@@ -11,6 +11,7 @@
 #include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/rollback/plan_print.h"
 #include "cli/output/word_wrap.h"
@@ -51,11 +52,11 @@ static enum err commit_entry(struct rollback *rollback, const struct doc *reques
     }
     end_ms = env_now_ms(env) + WAIT_S * UINT64_C(1000);
     for (;;) {
-        const enum err err = rollback_command_post(rollback, request, arena, out_response);
         struct bytes reason;
 
-        if (err != ERR_OK || !HAS(out_response, RollbackResult.waiting)) {
-            return err;
+        TRY(rollback_command_post(rollback, request, arena, out_response));
+        if (!HAS(out_response, RollbackResult.waiting)) {
+            return ERR_OK;
         }
         reason = GET_TEXT(out_response, RollbackResult.waiting);
         if (pause_ms == POLL_MS_MIN) {

@@ -5,6 +5,7 @@
 #include "cli/history/rollback/rollback_command_impl.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "cli/history/history_command.h"
 #include "history/releases/release.h"
 #include "schema/history/history_field.h"
@@ -74,17 +75,13 @@ enum err rollback_command_read_session(
     const struct doc *items;
     int64_t first = INT64_MAX, last = 0;
     struct doc history;
-    enum err err;
 
     if (!is_session(session) || path.size == 0) {
         return error_set(
             &rollback->error, ERR_INVALID, "--session: \"%.100s\" is not a session ID", session);
     }
-    err = kubectl_call_raw(&rollback->call, (const char *)path.base, bytes_of(NULL, 0),
-        &rollback->arena, &history, &rollback->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(kubectl_call_raw(&rollback->call, (const char *)path.base, bytes_of(NULL, 0),
+        &rollback->arena, &history, &rollback->error));
     items = GET(&history, HistoryResult.items);
     FOR_EACH (item, items) {
         int64_t revision = GET_INT(item, Change.who.revision);
@@ -167,17 +164,13 @@ enum err rollback_command_read_revision(
 {
     struct arguments query = *rollback->arguments;
     struct doc history = doc_null();
-    enum err err;
 
     if (query.tool_release != NULL) {
         return read_release(rollback, request);
     }
     query.operands[0] = NULL;
     query.all_namespaces = true;
-    err = history_command_query_history(&query, &rollback->arena, &history, &rollback->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(history_command_query_history(&query, &rollback->arena, &history, &rollback->error));
     SET_FIELD(&rollback->tree, request, RollbackRequest.to,
         doc_int(GET_INT(&history, HistoryResult.range.after)));
     SET_FIELD(&rollback->tree, request, RollbackRequest.until,
@@ -222,13 +215,9 @@ static enum err check_undone(struct rollback *rollback)
     query.all_namespaces = arguments->operands_count == 0;
     for (int i = 0; i == 0 || i < arguments->operands_count; i++) {
         struct doc history = doc_null();
-        enum err err;
 
         query.operands[0] = query.all_namespaces ? NULL : arguments->operands[i];
-        err = history_command_query_history(&query, &rollback->arena, &history, &rollback->error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(history_command_query_history(&query, &rollback->arena, &history, &rollback->error));
         if (find_ignored(&history) != NULL) {
             return error_set(
                 &rollback->error, ERR_CONFLICT, "nothing was changed: %s", find_ignored(&history));
