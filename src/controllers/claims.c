@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
@@ -89,15 +90,11 @@ static enum err change_owner(struct search *search, const struct object *member,
 {
     const struct claims_query *query = search->query;
     struct doc doc;
-    enum err err;
 
     if (search->reaction->decisions_count >= CLAIMS_CHANGED_MAX) {
         return ERR_OK;
     }
-    err = object_doc_of(member, query->member_kind, 0, query->input->arena, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(member, query->member_kind, 0, query->input->arena, &doc));
     if (is_adopted) {
         ownership_add_controller(search->tree, &doc, query->kind, query->owner);
         if (query->finalizer != NULL) {
@@ -106,9 +103,8 @@ static enum err change_owner(struct search *search, const struct object *member,
     } else {
         ownership_remove(search->tree, &doc, GET_TEXT(query->owner, Object.metadata.uid));
     }
-    return search->tree->err != ERR_OK
-               ? search->tree->err
-               : reaction_decide(search->reaction, DECISION_UPDATE, query->member_kind, doc);
+    TRY(search->tree->err);
+    return reaction_decide(search->reaction, DECISION_UPDATE, query->member_kind, doc);
 }
 
 static enum err add(const struct search *search, struct claims *claims, const struct object *member)
@@ -144,18 +140,17 @@ static enum err add_adoptable(
     struct bytes namespace = lookup_key(query->object).namespace;
     const struct object *object;
     struct object_owner owner;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && (object = index_walk_next(walk)) != NULL) {
+    while ((object = index_walk_next(walk)) != NULL) {
         if (is_selected(search, object) && !object_peek_controller(object, &owner) &&
             is_of_kind(object, query->member_kind) &&
             bytes_are_equal(lookup_key(object).namespace, namespace) &&
             !object_peek_has(object, "metadata", "deletionTimestamp") &&
             (query->is_adoptable == NULL || query->is_adoptable(query->data, object))) {
-            err = add(search, orphans, object);
+            TRY(add(search, orphans, object));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Search the orphans of the namespace, or the objects with the selector's rarest label. */
@@ -166,7 +161,6 @@ static enum err find_orphans(const struct search *search, struct claims *orphans
     struct bytes namespace = lookup_key(query->object).namespace;
     struct index_walk walk;
     bool is_by_label = false;
-    enum err err;
 
     selector_index_walk_orphans(&walk, view, query->member_kind, namespace);
     for (uint32_t i = 0; i < query->selector->count; i++) {
@@ -177,9 +171,9 @@ static enum err find_orphans(const struct search *search, struct claims *orphans
                 &walk, view, query->member_kind, namespace, label->key, label->values[0]);
         }
     }
-    err = add_adoptable(search, &walk, orphans);
-    if (err != ERR_OK || !is_by_label) {
-        return err;
+    TRY(add_adoptable(search, &walk, orphans));
+    if (!is_by_label) {
+        return ERR_OK;
     }
     selector_index_walk_unindexed(&walk, view, query->member_kind, namespace);
     return add_adoptable(search, &walk, orphans);
@@ -209,10 +203,11 @@ static enum err adopt_all(struct search *search)
         qsort(orphans.items, orphans.count, sizeof(const struct object *),
             search->query->member_kind->builtin == KIND_POD ? compare_ages : compare_keys);
     }
-    for (uint32_t i = 0; err == ERR_OK && i < orphans.count; i++) {
-        err = change_owner(search, orphans.items[i], true);
+    TRY(err);
+    for (uint32_t i = 0; i < orphans.count; i++) {
+        TRY(change_owner(search, orphans.items[i], true));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err claims_find(struct claims *out_claims, const struct claims_query *query, struct tree *tree,
@@ -222,20 +217,19 @@ enum err claims_find(struct claims *out_claims, const struct claims_query *query
     bool is_ending = HAS(query->owner, Object.metadata.deletionTimestamp);
     struct index_walk walk;
     const struct object *object;
-    enum err err = ERR_OK;
 
     *out_claims = (struct claims){0};
     view_find_dependents(&walk, query->input->view, query->object);
-    while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
+    while ((object = index_walk_next(&walk)) != NULL) {
         if (!is_of_kind(object, query->member_kind) ||
             !lookup_is_controlled_by(object, query->object)) {
             continue;
         }
         if (is_selected(&search, object)) {
-            err = add(&search, out_claims, object);
+            TRY(add(&search, out_claims, object));
         } else if (!is_ending) {
-            err = change_owner(&search, object, false);
+            TRY(change_owner(&search, object, false));
         }
     }
-    return err != ERR_OK || is_ending ? err : adopt_all(&search);
+    return is_ending ? ERR_OK : adopt_all(&search);
 }

@@ -272,7 +272,9 @@ static void run_reconcile(struct crew_job *job)
         job->result = crew_run_again(job);
     } else {
         job->result = measure(job);
-        job->result = job->result == ERR_OK ? reconcile_run(reconcile) : job->result;
+        if (job->result == ERR_OK) {
+            job->result = reconcile_run(reconcile);
+        }
     }
     job->warning = crew_warning(job->task, NULL, job->result, reconcile->refusal.why);
 }
@@ -393,7 +395,9 @@ static void finish_reconcile(struct crew_job *job)
             report(job, output->result, output->warning);
         } else {
             err = propose_output(job, output);
-            job->result = job->result == ERR_OK ? err : job->result;
+            if (job->result == ERR_OK) {
+                job->result = err;
+            }
         }
         buffer_deinit(&output->body);
         free(output);

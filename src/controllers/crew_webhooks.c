@@ -13,6 +13,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/try.h"
 #include "controllers/cache/key_cache.h"
 
 enum { RESULTS_KEPT_MS = 60000 };
@@ -84,12 +85,12 @@ enum err crew_run_frozen(const struct frozen_run *run, struct reconcile *reconci
 enum err crew_run_again(struct crew_job *job)
 {
     const struct frozen_run *run = job->run;
-    enum err err = run->result;
 
-    if (err == ERR_OK && run->measured.size > 0) {
-        err = buffer_append(&job->measured, run->measured.base, run->measured.size);
+    TRY(run->result);
+    if (run->measured.size > 0) {
+        TRY(buffer_append(&job->measured, run->measured.base, run->measured.size));
     }
-    return err == ERR_OK ? crew_run_frozen(run, &job->reconcile) : err;
+    return crew_run_frozen(run, &job->reconcile);
 }
 
 bool crew_skips_command(struct frozen_run *run, uint32_t place, enum err result)

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/meter.h"
+#include "base/try.h"
 #include "controllers/controller_user.h"
 #include "state/command.h"
 #include "writer/rbac/rbac_cache.h"
@@ -132,7 +133,9 @@ static enum err command_each(struct reconcile *reconcile)
             err = command(reconcile, first, end - first, end);
         }
         arena_release(reconcile->input.arena, mark);
-        first_err = first_err == ERR_OK ? err : first_err;
+        if (first_err == ERR_OK) {
+            first_err = err;
+        }
     }
     reconcile->refusal = (struct decision_refusal){0};
     return first_err;
@@ -165,9 +168,7 @@ static enum err decide(struct reconcile *reconcile)
 
     CHECK(reaction->decisions_count <= REACTOR_DECISIONS_MAX);
     CHECK(reaction->events_count <= REACTOR_EVENTS_MAX);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (reconcile->is_over_quota && !reconcile->is_refused && !reaction->is_separate &&
         creates(reaction)) {
         /* Not err_text(): this text is stored in conditions, and replay must reproduce it. */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controller that type-checks ValidatingAdmissionPolicies and reports it in their status. */
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/roster.h"
@@ -30,10 +31,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     struct doc policy, status;
     struct tree tree = {.arena = input->arena};
-    enum err err = lookup_reconciled(input, &key, &policy, &object);
 
-    if (err != ERR_OK || object == NULL || is_checked(object)) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &policy, &object));
+    if (object == NULL || is_checked(object)) {
+        return ERR_OK;
     }
     status = tree_shallow(&tree, GET(&policy, ValidatingAdmissionPolicy.status));
     SET_FIELD(&tree, &status, ValidatingAdmissionPolicyStatus.observedGeneration,

@@ -6,6 +6,7 @@
  * in flight at the quota's creation miss it, and a pod on a lost node stops counting when its grace
  * period ends. The controller therefore recounts shortly afterwards, and then periodically.
  */
+#include "base/try.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "schema/builtin.h"
@@ -42,17 +43,13 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (object == NULL) {
         return err;
     }
-    err = admission_quota_read(object, &tree, &quota, &is_counted);
-    if (err == ERR_OK) {
-        err = admission_quota_count(input->view, &tree, now_s, &quota, &end);
-    }
+    TRY(admission_quota_read(object, &tree, &quota, &is_counted));
+    err = admission_quota_count(input->view, &tree, now_s, &quota, &end);
     if (err != ERR_OK) {
         return err;
     }
     updated = admission_quota_doc(&tree, &quota);
-    if (tree.err != ERR_OK) {
-        return tree.err;
-    }
+    TRY(tree.err);
     out_reaction->again_ms = input->now_ms + LATER_MS;
     if (!doc_is_equal(GET(&updated, ResourceQuota.status), GET(&quota.doc, ResourceQuota.status))) {
         out_reaction->again_ms = input->now_ms + SOON_MS;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controller that deletes AdmissionSuspensions once they have expired, which records their end
  * in the log. They have no effect after that time, whether or not it has run. */
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -23,10 +24,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct doc suspension;
     struct object_key key;
     int64_t end_s;
-    enum err err = lookup_reconciled(input, &key, &suspension, &object);
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &suspension, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     end_s = lookup_seconds(GET_TEXT(&suspension, AdmissionSuspension.expirationTimestamp));
     if (end_s > (int64_t)(input->now_ms / 1000)) {

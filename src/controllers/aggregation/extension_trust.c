@@ -5,6 +5,7 @@
  * and the front-proxy settings from that ConfigMap.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -38,15 +39,12 @@ static void on_change(const struct change *change, const struct schema_kind *kin
  * CA, if any, follows after a zero byte. */
 static enum err measure(const struct reactor_input *input, struct buffer *out_measured)
 {
-    enum err err =
-        buffer_append(out_measured, input->root_certificate.base, input->root_certificate.size);
-
-    if (err != ERR_OK || input->root_certificate.size == 0 || input->proxy_ca.size == 0) {
-        return err;
+    TRY(buffer_append(out_measured, input->root_certificate.base, input->root_certificate.size));
+    if (input->root_certificate.size == 0 || input->proxy_ca.size == 0) {
+        return ERR_OK;
     }
-    err = buffer_append(out_measured, "", 1);
-    return err == ERR_OK ? buffer_append(out_measured, input->proxy_ca.base, input->proxy_ca.size)
-                         : err;
+    TRY(buffer_append(out_measured, "", 1));
+    return buffer_append(out_measured, input->proxy_ca.base, input->proxy_ca.size);
 }
 
 static struct doc make_object(struct tree *tree, const char *name)
@@ -72,11 +70,8 @@ static enum err write_trust(
     const struct object *object;
     struct doc doc, data = doc_object();
     struct bytes proxy_ca = input->measured, client_ca = {0};
-    enum err err = lookup_object(input, &key, &doc, &object);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(lookup_object(input, &key, &doc, &object));
     if (object == NULL) {
         doc = make_object(tree, TRUST);
     }
@@ -119,14 +114,13 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     struct tree tree = {.arena = input->arena};
     struct doc doc;
-    enum err err = lookup_reconciled(input, &key, &doc, &home);
 
-    if (err != ERR_OK || home == NULL || input->measured.size == 0 ||
-        HAS(&doc, Object.metadata.deletionTimestamp)) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &doc, &home));
+    if (home == NULL || input->measured.size == 0 || HAS(&doc, Object.metadata.deletionTimestamp)) {
+        return ERR_OK;
     }
-    err = write_trust(input, &tree, out_reaction);
-    return err == ERR_OK ? write_reader(input, &tree, out_reaction) : err;
+    TRY(write_trust(input, &tree, out_reaction));
+    return write_reader(input, &tree, out_reaction);
 }
 
 const struct reactor extension_trust_reactor = {.name = "extension-trust-publisher",

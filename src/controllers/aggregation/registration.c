@@ -4,6 +4,7 @@
  * Service exists and has a ready endpoint.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -132,27 +133,20 @@ static enum err check_availability(const struct reactor_input *input,
     const struct object *service;
     struct doc found;
     bool is_reachable = false;
-    enum err err;
 
     if (reference == NULL) {
         *out_result =
             (struct availability){"Local", doc_text("Local APIServices are always available")};
         return ERR_OK;
     }
-    err = lookup_object(input, &key, &found, &service);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(lookup_object(input, &key, &found, &service));
     if (TEXT_IS(&found, Service.spec.type, "ExternalName")) {
         *out_result = (struct availability){"Passed", doc_text("all checks passed")};
         return ERR_OK;
     }
     port = find_port(&found, GET_INT(reference, ApiregistrationServiceReference.port));
     if (port != NULL) {
-        err = find_address(input, key, GET_TEXT(port, ServicePort.name), &is_reachable);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(find_address(input, key, GET_TEXT(port, ServicePort.name), &is_reachable));
     }
     if (service == NULL) {
         *out_result = (struct availability){
@@ -181,15 +175,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct availability availability = {0};
     struct object_key key;
     struct tree tree = {.arena = input->arena};
-    enum err err = lookup_reconciled(input, &key, &doc, &object);
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &doc, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
-    err = check_availability(input, &doc, &tree, &availability);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_availability(input, &doc, &tree, &availability));
     after = tree_shallow(&tree, &doc);
     status_condition_set(input, &tree, &after,
         &(struct status_condition){.type = "Available",

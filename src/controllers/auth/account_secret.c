@@ -5,6 +5,7 @@
  * written.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -56,12 +57,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     struct object_key key;
     struct doc secret;
-    enum err err = lookup_reconciled(input, &key, &secret, &object);
 
-    if (err != ERR_OK || object == NULL || !TEXT_IS(&secret, Secret.type, SECRET_OF_ACCOUNT) ||
+    TRY(lookup_reconciled(input, &key, &secret, &object));
+    if (object == NULL || !TEXT_IS(&secret, Secret.type, SECRET_OF_ACCOUNT) ||
         HAS(&secret, Secret.metadata.deletionTimestamp) ||
         has_account(input, key.namespace, &secret)) {
-        return err;
+        return ERR_OK;
     }
     return reaction_delete(out_reaction, KIND_SECRET, secret);
 }

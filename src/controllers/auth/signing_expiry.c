@@ -3,6 +3,7 @@
  * The controller that deletes old CertificateSigningRequests: an hour after the last update of a
  * condition, or after a day while they wait for an approval or a signer.
  */
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
@@ -45,10 +46,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     struct doc request;
     uint64_t end_ms;
-    enum err err = lookup_reconciled(input, &key, &request, &object);
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &request, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     end_ms = end_ms_of(&request);
     if (input->now_ms < end_ms) {

@@ -14,6 +14,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/autoscaler/autoscaler_metric.h"
 #include "controllers/autoscaler/autoscaler_rule.h"
 #include "controllers/common/reaction_write.h"
@@ -87,14 +88,12 @@ static enum err write_pod(
 static enum err measure(const struct reactor_input *input, struct buffer *out_measured)
 {
     struct scaling scaling;
-    enum err err = autoscaler_begin(&scaling, input);
 
-    for (uint32_t i = 0; err == ERR_OK && i < scaling.pods_count; i++) {
-        err = write_pod(input->view, scaling.pods[i], out_measured);
+    TRY(autoscaler_begin(&scaling, input));
+    for (uint32_t i = 0; i < scaling.pods_count; i++) {
+        TRY(write_pod(input->view, scaling.pods[i], out_measured));
     }
-    return err == ERR_OK ? autoscaler_metric_append_values(
-                               input->view, input->key, input->now_ms, out_measured)
-                         : err;
+    return autoscaler_metric_append_values(input->view, input->key, input->now_ms, out_measured);
 }
 
 /* Find the pod in the recorded measurements. Returns false if it is missing. */
@@ -541,9 +540,8 @@ static enum err scale(struct scaling *scaling, int64_t replicas)
     struct tree *tree = &scaling->tree;
     struct doc after = scale_set(tree, scaling->target_kind, &scaling->target, replicas);
 
-    return tree->err != ERR_OK
-               ? tree->err
-               : reaction_decide(scaling->reaction, DECISION_UPDATE, scaling->target_kind, after);
+    TRY(tree->err);
+    return reaction_decide(scaling->reaction, DECISION_UPDATE, scaling->target_kind, after);
 }
 
 static void record_event(
@@ -588,11 +586,7 @@ static enum err apply_decision(struct scaling *scaling, struct autoscaler_memory
     struct doc message;
 
     if (change != 0) {
-        enum err err = scale(scaling, decision->replicas);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(scale(scaling, decision->replicas));
         autoscaler_memory_record(memory, change, now_s);
         add_condition(scaling, "AbleToScale", true, "SucceededRescale",
             tree_format(tree, "the HPA controller was able to update the target scale to %lld",
@@ -710,10 +704,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct autoscaler_memory memory;
     struct scaling scaling;
     int64_t least, most, desired;
-    enum err err = autoscaler_begin(&scaling, input);
 
-    if (err != ERR_OK || scaling.doc.type != DOC_OBJECT) {
-        return err;
+    TRY(autoscaler_begin(&scaling, input));
+    if (scaling.doc.type != DOC_OBJECT) {
+        return ERR_OK;
     }
     scaling.reaction = out_reaction;
     out_reaction->again_ms = input->now_ms + SYNC_PERIOD_MS;
@@ -731,16 +725,16 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         struct autoscaler_decision decision = {.replicas = scaling.current > most ? most : least};
 
         desired = decision.replicas;
-        err = apply_decision(&scaling, &memory, &decision,
+        TRY(apply_decision(&scaling, &memory, &decision,
             scaling.current > most ? "Current number of replicas above Spec.MaxReplicas"
-                                   : "Current number of replicas below Spec.MinReplicas");
+                                   : "Current number of replicas below Spec.MinReplicas"));
     } else if (autoscaler_metric_is_awaited(
                    &scaling.doc, input->measured, (int64_t)(input->now_ms / 1000))) {
         return ERR_OK;
     } else {
-        err = follow_metrics(&scaling, &memory, &desired);
+        TRY(follow_metrics(&scaling, &memory, &desired));
     }
-    return err == ERR_OK ? write_status(&scaling, &memory, desired) : err;
+    return write_status(&scaling, &memory, desired);
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { PERCENT = 100, UP_FACTOR = 2, UP_LEAST = 4, UP_PERIOD_S = 15 };
@@ -76,13 +77,10 @@ enum err autoscaler_rule_count(struct autoscaler_pod *pods, uint32_t count,
 {
     uint32_t parts[AUTOSCALER_LEFT_OUT + 1] = {0};
     struct ratio ratio, whole;
-    enum err err = measure(pods, count, AUTOSCALER_COUNTS, target, &ratio);
     bool is_growing, has_unready;
     int64_t replicas;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(measure(pods, count, AUTOSCALER_COUNTS, target, &ratio));
     for (uint32_t i = 0; i < count; i++) {
         parts[pods[i].part]++;
     }
@@ -101,10 +99,7 @@ enum err autoscaler_rule_count(struct autoscaler_pod *pods, uint32_t count,
         pods[i].part = pods[i].part == AUTOSCALER_UNREADY && !has_unready ? AUTOSCALER_LEFT_OUT
                                                                           : AUTOSCALER_COUNTS;
     }
-    err = measure(pods, count, AUTOSCALER_COUNTS, target, &whole);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(measure(pods, count, AUTOSCALER_COUNTS, target, &whole));
     replicas = pods_for(&whole, count - (has_unready ? 0 : parts[AUTOSCALER_UNREADY]));
     if (!is_within_tolerance(&whole, target) && is_growing == (whole.now > whole.wanted) &&
         (is_growing ? replicas > current : replicas < current)) {

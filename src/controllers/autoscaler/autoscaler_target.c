@@ -3,6 +3,7 @@
 #include "controllers/autoscaler/autoscaler.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -24,7 +25,6 @@ static enum err find_target(struct scaling *scaling)
         GET_TEXT(reference, CrossVersionObjectReference.kind));
     const struct object *object;
     struct object_key key;
-    enum err err;
 
     scaling->target = doc_null();
     if (kind == NULL) {
@@ -38,9 +38,9 @@ static enum err find_target(struct scaling *scaling)
     if (kind == NULL || !scale_is_served(kind)) {
         return ERR_OK;
     }
-    err = lookup_object(scaling->input, &key, &scaling->target, &object);
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_object(scaling->input, &key, &scaling->target, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     scaling->target_kind = kind;
     scaling->current = scale_desired(kind, &scaling->target);
@@ -86,17 +86,16 @@ enum err autoscaler_begin(struct scaling *scaling, const struct reactor_input *i
 {
     const struct object *object;
     struct object_key key;
-    enum err err;
 
     *scaling = (struct scaling){.input = input, .conditions = doc_array(), .metrics = doc_array()};
     tree_init(&scaling->tree, input->arena);
-    err = lookup_reconciled(input, &key, &scaling->doc, &object);
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &scaling->doc, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     scaling->namespace = key.namespace;
-    err = find_target(scaling);
-    return err == ERR_OK && scaling->target.type == DOC_OBJECT ? find_pods(scaling) : err;
+    TRY(find_target(scaling));
+    return scaling->target.type == DOC_OBJECT ? find_pods(scaling) : ERR_OK;
 }
 
 static bool has_same_pods(const struct scaling *scaling, const struct object *autoscaler)

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/common/reaction_write.h"
 
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum err reaction_write(struct reaction *reaction, const struct tree *tree, enum builtin kind,
     struct doc doc, bool is_new)
 {
-    if (tree->err != ERR_OK) {
-        return tree->err;
-    }
+    TRY(tree->err);
     return reaction_decide(
         reaction, is_new ? DECISION_CREATE : DECISION_UPDATE, builtin_kind(kind), doc);
 }
@@ -32,12 +31,9 @@ enum err reaction_delete(struct reaction *reaction, enum builtin kind, struct do
 
 enum err reaction_force_delete_pod(struct reaction *reaction, struct doc pod)
 {
-    enum err err = reaction_delete(reaction, KIND_POD, pod);
-
-    if (err == ERR_OK) {
-        reaction->decisions[reaction->decisions_count - 1].grace_seconds = 0;
-    }
-    return err;
+    TRY(reaction_delete(reaction, KIND_POD, pod));
+    reaction->decisions[reaction->decisions_count - 1].grace_seconds = 0;
+    return ERR_OK;
 }
 
 enum err reaction_update_status(struct reaction *reaction, struct tree *tree, enum builtin kind,
@@ -45,14 +41,11 @@ enum err reaction_update_status(struct reaction *reaction, struct tree *tree, en
 {
     uint32_t earlier = reaction->decisions_count;
     struct doc updated = tree_shallow(tree, owner);
-    enum err err;
 
     SET_FIELD(tree, &updated, Object.status, status);
-    err = reaction_update(reaction, tree, kind, updated);
-    if (err == ERR_OK) {
-        reaction->decisions[earlier].is_fence = earlier > 0;
-    }
-    return err;
+    TRY(reaction_update(reaction, tree, kind, updated));
+    reaction->decisions[earlier].is_fence = earlier > 0;
+    return ERR_OK;
 }
 
 void reaction_requeue_at(struct reaction *reaction, uint64_t at_ms)

@@ -5,6 +5,7 @@
  * accepts them if they have become free (writer/custom/crd_status.h).
  */
 #include "base/pack.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -101,26 +102,22 @@ static enum err delete_objects(const struct reactor_input *input, const struct s
     const struct object *object;
     struct view_list list;
     size_t size = 0;
-    enum err err = ERR_OK;
 
     lookup_list_resource(&list, input->view, kind->group, kind->plural, bytes_of(NULL, 0));
     *out_left = list.left;
-    while (err == ERR_OK && reaction->decisions_count < DELETED_MAX &&
-           size <= REACTION_BATCH_SIZE_MAX && (object = view_list_next(&list)) != NULL) {
+    while (reaction->decisions_count < DELETED_MAX && size <= REACTION_BATCH_SIZE_MAX &&
+           (object = view_list_next(&list)) != NULL) {
         struct object_key key = lookup_key(object);
         struct doc doc;
 
         if (!is_being_deleted(object)) {
             size += object_body(object).size;
-            err = object_doc_reference(object, input->arena, &doc);
-            if (err != ERR_OK) {
-                return err;
-            }
-            err = reaction_decide(
-                reaction, DECISION_DELETE, registry_kind_of(input->view, &key), doc);
+            TRY(object_doc_reference(object, input->arena, &doc));
+            TRY(reaction_decide(
+                reaction, DECISION_DELETE, registry_kind_of(input->view, &key), doc));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -131,10 +128,11 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     uint64_t left = 0;
     struct tree tree = {.arena = input->arena};
     struct doc doc;
-    enum err err = lookup_reconciled(input, &key, &doc, &object);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &doc, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     if (is_being_deleted(object)) {
         objects.group = GET_TEXT(&doc, CustomResourceDefinition.spec.group);

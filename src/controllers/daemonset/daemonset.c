@@ -8,6 +8,7 @@
  * pods.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/daemonset/daemonset_nodes.h"
@@ -123,16 +124,12 @@ static void record_event(
 static enum err delete_pod(struct round *round, struct daemon_pod *pod)
 {
     struct doc doc;
-    enum err err;
 
     if (pod->owned.facts.is_deleted || round->deleted == DELETE_MAX) {
         return ERR_OK;
     }
     round->deleted++;
-    err = owned_pods_doc(&pod->owned, round->input->arena, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(owned_pods_doc(&pod->owned, round->input->arena, &doc));
     record_event(round, "SuccessfulDelete", false, "Deleted pod: ", pod->owned.facts.name);
     return reaction_delete(round->reaction, KIND_POD, doc);
 }
@@ -189,7 +186,6 @@ static enum err create_pod(struct round *round, struct daemon_node *node, int64_
     struct bytes prefix = text_format(round->input->arena, "%.*s-", TEXT_OF(round->name));
     struct bytes name;
     struct doc pod;
-    enum err err = ERR_OK;
 
     if (pod_template_admitted(round->input, round->created + 1) <= round->created) {
         return ERR_OK;
@@ -197,23 +193,22 @@ static enum err create_pod(struct round *round, struct daemon_node *node, int64_
     if (round->created == 0) {
         round->created_max = CREATE_MAX;
         pod = make_pod(round, node->name, failures, prefix, prefix);
-        err = round->tree.err != ERR_OK
-                  ? round->tree.err
-                  : pod_template_bound(round->input, &pod, &round->created_max);
+        TRY(round->tree.err);
+        TRY(pod_template_bound(round->input, &pod, &round->created_max));
     }
-    if (err != ERR_OK || round->created == round->created_max) {
-        return err; /* The next reconcile creates the rest. */
+    if (round->created == round->created_max) {
+        return ERR_OK; /* The next reconcile creates the rest. */
     }
     name = pod_template_name(round->input, &round->suffix, round->namespace, prefix);
     pod = make_pod(round, node->name, failures, prefix, name);
-    err = name.size == 0 ? ERR_NO_MEMORY
-                         : reaction_create(round->reaction, &round->tree, KIND_POD, pod);
-    if (err == ERR_OK) {
-        record_event(round, "SuccessfulCreate", false, "Created pod: ", name);
-        node->is_creating = true;
-        round->created++;
+    if (name.size == 0) {
+        return ERR_NO_MEMORY;
     }
-    return err;
+    TRY(reaction_create(round->reaction, &round->tree, KIND_POD, pod));
+    record_event(round, "SuccessfulCreate", false, "Created pod: ", name);
+    node->is_creating = true;
+    round->created++;
+    return ERR_OK;
 }
 
 /* -- Terminated pods --------------------------------------------------------------------------- */
@@ -240,11 +235,8 @@ static enum err replace_ended(
     struct bytes text;
     struct doc doc;
     bool is_failed;
-    enum err err = owned_pods_doc(&pod->owned, round->input->arena, &doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(owned_pods_doc(&pod->owned, round->input->arena, &doc));
     text = tree_text(GET(&doc, Pod.metadata.annotations), FAILURES);
     end = end_of(&doc, pod->owned.facts.created);
     is_failed = TEXT_IS(&doc, Pod.status.phase, "Failed");
@@ -273,28 +265,26 @@ static enum err replace_ended(
 static enum err sync_node(struct round *round, struct daemon_node *node, bool is_surging)
 {
     int64_t failures = 0;
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < node->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < node->count; i++) {
         struct daemon_pod *pod = &node->pods[i];
         struct daemon_pod **place = pod->is_new ? &node->fresh : &node->old;
 
         if (pod->owned.facts.is_deleted) {
             node->is_occupied = node->is_occupied || !is_surging;
         } else if (node->may_stay && pod->owned.facts.is_finished) {
-            err = replace_ended(round, node, pod, &failures);
+            TRY(replace_ended(round, node, pod, &failures));
         } else if (!node->may_stay || *place != NULL ||
                    (!is_surging && (node->old != NULL || node->fresh != NULL))) {
-            err = delete_pod(round, pod);
+            TRY(delete_pod(round, pod));
         } else {
             *place = pod;
         }
     }
-    if (err == ERR_OK && node->should_run && !node->is_occupied && node->old == NULL &&
-        node->fresh == NULL) {
-        err = create_pod(round, node, failures);
+    if (node->should_run && !node->is_occupied && node->old == NULL && node->fresh == NULL) {
+        TRY(create_pod(round, node, failures));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A number, or a percentage of `whole` rounded up. */
@@ -320,7 +310,6 @@ static enum err add_outdated(struct round *round, int64_t allowed)
 static enum err replace_old(struct round *round, int64_t unavailable_max)
 {
     int64_t missing = round->nodes.unready;
-    enum err err;
 
     for (uint32_t i = 0; i < round->nodes.count; i++) {
         const struct daemon_node *node = &round->nodes.items[i];
@@ -328,17 +317,17 @@ static enum err replace_old(struct round *round, int64_t unavailable_max)
 
         missing += node->should_run && (pod == NULL || !pod->is_available);
     }
-    err = add_outdated(round, unavailable_max - missing);
-    for (uint32_t i = 0; i < round->nodes.count && err == ERR_OK; i++) {
+    TRY(add_outdated(round, unavailable_max - missing));
+    for (uint32_t i = 0; i < round->nodes.count; i++) {
         struct daemon_node *node = &round->nodes.items[i];
 
         if (node->should_run && node->old != NULL &&
             (!node->old->is_available || missing < unavailable_max)) {
             missing += node->old->is_available;
-            err = delete_pod(round, node->old);
+            TRY(delete_pod(round, node->old));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Create new pods next to outdated ones, and delete each old pod once its replacement is
@@ -346,45 +335,39 @@ static enum err replace_old(struct round *round, int64_t unavailable_max)
 static enum err surge(struct round *round, int64_t surge_max)
 {
     int64_t surging = 0;
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < round->nodes.count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < round->nodes.count; i++) {
         struct daemon_node *node = &round->nodes.items[i];
 
         if (node->old != NULL && node->fresh != NULL &&
             (node->fresh->is_available || !node->old->owned.facts.is_ready)) {
-            err = delete_pod(round, node->old);
+            TRY(delete_pod(round, node->old));
         } else {
             surging += node->old != NULL && node->fresh != NULL;
         }
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = add_outdated(round, surge_max - surging);
-    for (uint32_t i = 0; i < round->nodes.count && err == ERR_OK; i++) {
+    TRY(add_outdated(round, surge_max - surging));
+    for (uint32_t i = 0; i < round->nodes.count; i++) {
         struct daemon_node *node = &round->nodes.items[i];
 
         if (node->should_run && node->old != NULL && node->fresh == NULL &&
             (!node->old->is_available || surging < surge_max)) {
             surging += node->old->is_available;
-            err = create_pod(round, node, 0);
+            TRY(create_pod(round, node, 0));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Delete the unscheduled pods for a node that is gone. pod_garbage.c deletes the scheduled ones. */
 static enum err delete_without_node(struct round *round, struct daemon_node *node)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; i < node->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < node->count; i++) {
         if (!node->exists && node->name.size > 0 && node->pods[i].owned.facts.node.size == 0) {
-            err = delete_pod(round, &node->pods[i]);
+            TRY(delete_pod(round, &node->pods[i]));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static void requeue_when_available(struct round *round, const struct daemon_node *node)
@@ -418,13 +401,14 @@ static enum err manage(struct round *round)
     }
     more = share_of(GET(rolling, RollingUpdateDaemonSet.maxSurge), desired);
     fewer = share_of(GET(rolling, RollingUpdateDaemonSet.maxUnavailable), desired);
-    for (uint32_t i = 0; i < round->nodes.count && err == ERR_OK; i++) {
+    TRY(err);
+    for (uint32_t i = 0; i < round->nodes.count; i++) {
         if (round->nodes.items[i].exists) {
-            err = sync_node(round, &round->nodes.items[i], more > 0);
+            TRY(sync_node(round, &round->nodes.items[i], more > 0));
         }
     }
-    if (err != ERR_OK || rolling == NULL) {
-        return err;
+    if (rolling == NULL) {
+        return ERR_OK;
     }
     return more > 0 ? surge(round, more) : replace_old(round, fewer > 0 ? fewer : 1);
 }
@@ -487,37 +471,25 @@ static enum err reconcile(struct round *round, const struct object *object)
         .owner = &round->doc,
         .is_cached = round->nodes.cache->is_built};
     struct owned_pods owned;
-    enum err err = template_history_claim(&owned, query, &round->tree, round->reaction);
 
+    TRY(template_history_claim(&owned, query, &round->tree, round->reaction));
     /* Apply adoptions and releases first. They trigger another reconcile. */
-    if (err != ERR_OK || round->reaction->decisions_count > 0 ||
+    if (round->reaction->decisions_count > 0 ||
         HAS(&round->doc, DaemonSet.metadata.deletionTimestamp)) {
-        return err;
+        return ERR_OK;
     }
     round->history = (struct template_history){.input = round->input,
         .reaction = round->reaction,
         .tree = &round->tree,
         .collisions = GET_INT(&round->doc, DaemonSet.status.collisionCount)};
-    err = template_history_sync(&round->history, round->kind, &round->doc, object);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(template_history_sync(&round->history, round->kind, &round->doc, object));
     make_tolerations(round);
     round->nodes.hash = round->history.present.hash;
-    err = daemonset_nodes_read(&round->nodes);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(daemonset_nodes_read(&round->nodes));
     pod_template_note_refusal(round->input, round->kind, &round->doc, round->reaction);
-    err = manage(round);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = template_history_clean(
-        &round->history, limit == NULL ? 10 : limit->integer, has_pods, &round->nodes);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(manage(round));
+    TRY(template_history_clean(
+        &round->history, limit == NULL ? 10 : limit->integer, has_pods, &round->nodes));
     return write_status(round);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
+#include "base/try.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -68,11 +69,7 @@ static enum err find_node(const struct object *pod, struct arena *arena, struct 
         lookup_is_finished(pod) && object_peek_has(pod, "metadata", "finalizers")) {
         node = bytes_of(NULL, 0); /* It has stopped, and must not delay its replacement. */
     } else if (node.size == 0) {
-        enum err err = decode(pod, "spec", "affinity", arena, &affinity);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(decode(pod, "spec", "affinity", arena, &affinity));
         node = target_node(&affinity);
     }
     node.size = node.size < KEY_CACHE_TEXT_MAX ? node.size : KEY_CACHE_TEXT_MAX;
@@ -166,20 +163,13 @@ static enum err check_node(const struct daemonset_nodes *nodes, struct daemon_no
     const struct object_key key = lookup_cluster_key(KIND_NODE, node->name);
     const struct object *object = view_get(nodes->input->view, &key);
     struct doc labels, taints;
-    enum err err;
 
     node->exists = object != NULL;
     if (object == NULL) {
         return ERR_OK;
     }
-    err = decode(object, "metadata", "labels", nodes->input->arena, &labels);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = decode(object, "spec", "taints", nodes->input->arena, &taints);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(decode(object, "metadata", "labels", nodes->input->arena, &labels));
+    TRY(decode(object, "spec", "taints", nodes->input->arena, &taints));
     node->should_run = node->may_stay =
         (desired.size == 0 || bytes_are_equal(desired, node->name)) &&
         is_selected(&nodes->match, node->name, &labels);
@@ -223,14 +213,13 @@ static enum err add_pod(
     const struct object *object = view_get(nodes->input->view, &key);
     struct daemon_pod *pod = &node->pods[node->count];
     struct bytes target;
-    enum err err;
 
     if (object == NULL || !lookup_is_controlled_by(object, nodes->set)) {
         return ERR_OK;
     }
-    err = find_node(object, nodes->input->arena, &target);
-    if (err != ERR_OK || !bytes_are_equal(target, node->name)) {
-        return err;
+    TRY(find_node(object, nodes->input->arena, &target));
+    if (!bytes_are_equal(target, node->name)) {
+        return ERR_OK;
     }
     pod->owned.object = object;
     pod_facts_read(object, &pod->owned.facts);
@@ -358,15 +347,11 @@ static enum err mark_all(const struct daemonset_nodes *nodes)
     while ((object = index_walk_next(&walk)) != NULL) {
         struct key_cache_entry mark = {.name = lookup_key(object).name};
         struct arena_mark begin = arena_mark(arena);
-        enum err err;
 
         if (!lookup_is_pod(object)) {
             continue;
         }
-        err = find_node(object, arena, &mark.group);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(find_node(object, arena, &mark.group));
         key_cache_put(nodes->cache, KEY_CACHE_MARKED, mark);
         arena_release(arena, begin);
     }
@@ -398,21 +383,14 @@ static enum err refresh(struct daemonset_nodes *nodes)
          is_found = find_next(nodes->cache, &name, &name)) {
         struct arena_mark begin = arena_mark(nodes->input->arena);
         struct daemon_node node;
-        enum err err;
 
         name.base = memcpy(copy, name.base, name.size); /* Its entry will be removed. */
-        err = take_node(nodes, name, &node);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(take_node(nodes, name, &node));
         if (file_node(nodes->cache, &node)) {
             arena_release(nodes->input->arena, begin);
             continue;
         }
-        err = append(nodes, &node);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(append(nodes, &node));
     }
     return ERR_OK;
 }
@@ -421,18 +399,13 @@ enum err daemonset_nodes_read(struct daemonset_nodes *nodes)
 {
     struct key_cache *cache = nodes->cache;
     uint64_t version = XXH3_64bits(nodes->hash.base, nodes->hash.size);
-    enum err err = node_match_read(
-        &nodes->match, GET(nodes->spec, DaemonSetSpec.template.spec), nodes->input->arena);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(node_match_read(
+        &nodes->match, GET(nodes->spec, DaemonSetSpec.template.spec), nodes->input->arena));
     /* If the clock is set back, an available pod may have to wait for minReadySeconds again. */
     if (!cache->is_built || cache->version != version || nodes->now < cache->time_s) {
-        err = mark_all(nodes);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(mark_all(nodes));
     }
     cache->is_built = true;
     cache->version = version;
@@ -454,14 +427,11 @@ static int compare_nodes(const void *a, const void *b)
 static enum err add_outdated(struct daemonset_nodes *nodes, const struct key_cache_entry *entry)
 {
     struct daemon_node node;
-    enum err err = begin_node(nodes, entry->group, 1, &node);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = add_pod(nodes, &node, entry->name);
-    if (err != ERR_OK || node.count == 0) {
-        return err != ERR_OK ? err : ERR_CORRUPT;
+    TRY(begin_node(nodes, entry->group, 1, &node));
+    TRY(add_pod(nodes, &node, entry->name));
+    if (node.count == 0) {
+        return ERR_CORRUPT;
     }
     node.old = node.pods;
     nodes->outdated--;
@@ -476,11 +446,7 @@ enum err daemonset_nodes_add_outdated(struct daemonset_nodes *nodes, int64_t cou
     for (; added < count &&
            key_cache_next_group(nodes->cache, OUTDATED, added == 0 ? NULL : &entry.group, &entry);
          added++) {
-        enum err err = add_outdated(nodes, &entry);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(add_outdated(nodes, &entry));
     }
     if (added > 0) {
         qsort(nodes->items, nodes->count, sizeof *nodes->items, compare_nodes);

@@ -2,6 +2,7 @@
 #include "controllers/device/device_allocator.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/device/device_allocator_impl.h"
 #include "schema/builtin.h"
 #include "schema/device/device_limits.h"
@@ -151,11 +152,7 @@ static const struct doc *open_requests(const struct allocator_claim *claim)
 
 static enum err load_devices(struct device_allocator *allocator)
 {
-    enum err err = device_inventory_load(allocator->inventory);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(device_inventory_load(allocator->inventory));
     allocator->budget = device_inventory_budget(
         allocator->inventory, GET_TEXT(&allocator->pod, Pod.metadata.namespace));
     return allocator->budget == NULL ? ERR_NO_MEMORY : ERR_OK;
@@ -193,16 +190,12 @@ enum err device_allocator_create(struct device_inventory *inventory, const struc
 {
     struct device_allocator *allocator = arena_alloc(arena, sizeof *allocator);
     const struct doc *entries;
-    enum err err;
 
     if (allocator == NULL) {
         return arena_refusal(arena, sizeof *allocator);
     }
     *allocator = (struct device_allocator){.inventory = inventory, .tree = {.arena = arena}};
-    err = object_doc_of(pod, builtin_kind(KIND_POD), 0, arena, &allocator->pod);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(pod, builtin_kind(KIND_POD), 0, arena, &allocator->pod));
     entries = GET(&allocator->pod, Pod.spec.resourceClaims);
     if (tree_count(entries) > DEVICE_ALLOCATOR_CLAIMS_MAX) {
         allocator->refusal = bytes_of_string("the pod has more than 64 resource claims");
@@ -210,11 +203,9 @@ enum err device_allocator_create(struct device_inventory *inventory, const struc
     for (uint32_t i = 0; i < tree_count(entries) && allocator->refusal.size == 0; i++) {
         add_claim(allocator, &entries->elements[i]);
     }
-    err = allocator->refusal.size == 0 ? add_options(allocator) : allocator->tree.err;
-    if (err == ERR_OK) {
-        *out_allocator = allocator;
-    }
-    return err;
+    TRY(allocator->refusal.size == 0 ? add_options(allocator) : allocator->tree.err);
+    *out_allocator = allocator;
+    return ERR_OK;
 }
 
 /* -- Candidates -------------------------------------------------------------------------------- */
@@ -225,17 +216,16 @@ static enum err select_device(const struct device_allocator *allocator,
 {
     const struct doc *lists[] = {GET(&option->class, DeviceClass.spec.selectors),
         GET(option->doc, DeviceSubRequest.selectors)};
-    enum err err = ERR_OK;
 
     *out_is_match = !device->is_duplicate;
     for (unsigned k = 0; k < 2; k++) {
-        for (uint32_t i = 0; i < tree_count(lists[k]) && *out_is_match && err == ERR_OK; i++) {
-            err = device_inventory_match(allocator->inventory,
+        for (uint32_t i = 0; i < tree_count(lists[k]) && *out_is_match; i++) {
+            TRY(device_inventory_match(allocator->inventory,
                 GET_TEXT(&lists[k]->elements[i], DeviceSelector.cel.expression), device,
-                &allocator->budget->meter, out_is_match, error);
+                &allocator->budget->meter, out_is_match, error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Collect the node's available devices that match `option`, and set `option->needed`.

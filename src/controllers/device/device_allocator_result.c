@@ -2,6 +2,7 @@
 /* Turns the allocator's choices into updates of the ResourceClaims. */
 #include "controllers/device/device_allocator_impl.h"
 
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "schema/builtin.h"
@@ -138,7 +139,6 @@ static enum err settle_claim(struct device_allocator *allocator, struct allocato
     struct bytes node, struct reaction *reaction)
 {
     struct tree *tree = &allocator->tree;
-    enum err err;
 
     if (!claim->is_allocated) {
         struct doc allocation = make_allocation(allocator, claim, node);
@@ -149,10 +149,7 @@ static enum err settle_claim(struct device_allocator *allocator, struct allocato
         }
     }
     pod_claims_reserve(tree, &claim->doc, &allocator->pod);
-    err = reaction_update(reaction, tree, KIND_RESOURCE_CLAIM, claim->doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(reaction_update(reaction, tree, KIND_RESOURCE_CLAIM, claim->doc));
     reaction->decisions[reaction->decisions_count - 1].is_joined = true;
     /* Fail the binding if the claim changes concurrently, even if this update is a no-op. */
     reaction->decisions[reaction->decisions_count - 1].is_fence = true;
@@ -164,15 +161,16 @@ enum err device_allocator_settle(struct device_allocator *allocator,
     const struct placement_node *node, struct reaction *reaction)
 {
     /* The search has succeeded before, so it can fail now only for lack of memory. */
-    enum err err = device_allocator_try(allocator, node).size == 0 ? ERR_OK : ERR_TOO_BIG;
-
-    for (uint32_t i = 0; i < allocator->claims_count && err == ERR_OK; i++) {
-        err = settle_claim(allocator, &allocator->claims[i], node->name, reaction);
+    if (device_allocator_try(allocator, node).size != 0) {
+        return ERR_TOO_BIG;
     }
-    for (uint32_t i = 0; i < allocator->choices_count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < allocator->claims_count; i++) {
+        TRY(settle_claim(allocator, &allocator->claims[i], node->name, reaction));
+    }
+    for (uint32_t i = 0; i < allocator->choices_count; i++) {
         if (!allocator->choices[i].option->is_admin) {
             allocator->choices[i].device->is_allocated = true;
         }
     }
-    return err;
+    return ERR_OK;
 }

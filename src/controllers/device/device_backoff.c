@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/try.h"
 
 /* Work beyond the free steps causes a back-off that lasts about 50 times as long as that work. */
 enum { FREE_STEPS = 20000, FREE_STEPS_PER_DEVICE = 200, STEPS_PER_MS = 2000, STEPS_PER_CHOICE = 8 };
@@ -43,19 +44,13 @@ enum err device_backoff_write(
     for (size_t i = 0; i < DEVICE_BACKOFF_NAMESPACES_MAX; i++) {
         const char *namespace = backoff->entries[i].namespace;
         uint64_t until_ms = backoff->entries[i].until_ms;
-        enum err err;
 
         /* A deadline too far in the future means that the clock was set back. */
         if (until_ms <= now_ms || until_ms - now_ms > DEVICE_BACKOFF_MS_MAX) {
             continue;
         }
-        err = buffer_append(out_list, namespace, strlen(namespace));
-        if (err == ERR_OK) {
-            err = buffer_append(out_list, "\n", 1);
-        }
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(buffer_append(out_list, namespace, strlen(namespace)));
+        TRY(buffer_append(out_list, "\n", 1));
     }
     return ERR_OK;
 }

@@ -5,6 +5,7 @@
 
 #include "base/list.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup/lookup_view.h"
 #include "schema/field/field.h"
 #include "schema/places.h"
@@ -63,7 +64,10 @@ enum err device_inventory_read_nodes(
         *selector);
     SET_FIELD(&tree, &affinity, Affinity.nodeAffinity, node_affinity);
     SET_FIELD(&tree, &spec, PodSpec.affinity, affinity);
-    err = tree.err == ERR_OK ? node_match_read(out_match, &spec, arena) : tree.err;
+    err = tree.err;
+    if (err == ERR_OK) {
+        err = node_match_read(out_match, &spec, arena);
+    }
     if (err == ERR_INVALID) {
         *out_match = (struct node_match){.has_required = true};
         return ERR_OK;
@@ -85,23 +89,16 @@ static enum err read_slices(struct device_inventory *inventory)
     while ((object = view_list_next(&list)) != NULL) {
         struct inventory_slice *slice = &inventory->slices[inventory->slices_count];
         const struct doc *spec;
-        enum err err;
 
         *slice = (struct inventory_slice){.order = inventory->slices_count++};
-        err = pick_read(object_body(object), fields, inventory->arena, &slice->doc);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(pick_read(object_body(object), fields, inventory->arena, &slice->doc));
         spec = GET(&slice->doc, ResourceSlice.spec);
         slice->driver = GET_TEXT(spec, ResourceSliceSpec.driver);
         slice->pool = GET_TEXT(spec, ResourceSliceSpec.pool.name);
         slice->node = GET_TEXT(spec, ResourceSliceSpec.nodeName);
         slice->count = GET_COUNT(spec, ResourceSliceSpec.devices);
-        err = device_inventory_read_nodes(
-            GET(spec, ResourceSliceSpec.nodeSelector), inventory->arena, &slice->nodes);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(device_inventory_read_nodes(
+            GET(spec, ResourceSliceSpec.nodeSelector), inventory->arena, &slice->nodes));
     }
     return ERR_OK;
 }
@@ -340,10 +337,7 @@ static enum err add_selector(struct device_inventory *inventory, struct bytes ex
     }
     memset(results, UNKNOWN, inventory->devices_count);
     *selector = (struct inventory_selector){.results = results};
-    err = device_selector_create(expression, meter, &selector->compiled, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(device_selector_create(expression, meter, &selector->compiled, error));
     err = map_set(&inventory->selectors, bytes_of(key, expression.size), selector);
     if (err != ERR_OK) {
         device_selector_destroy(&selector->compiled);
@@ -359,21 +353,17 @@ enum err device_inventory_match(struct device_inventory *inventory, struct bytes
     struct error *error)
 {
     struct inventory_selector *selector = map_get(&inventory->selectors, expression);
-    enum err err =
-        selector == NULL ? add_selector(inventory, expression, meter, &selector, error) : ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
+    if (selector == NULL) {
+        TRY(add_selector(inventory, expression, meter, &selector, error));
     }
     if (selector->results[device->number] != UNKNOWN) {
         *out_is_match = selector->results[device->number] == MATCH;
         return ERR_OK;
     }
     (void)meter_add(meter, STEPS_PER_EVALUATION);
-    err = device_selector_match(
-        selector->compiled, device->slice->driver, device->doc, meter, out_is_match, error);
-    if (err == ERR_OK) {
-        selector->results[device->number] = *out_is_match ? MATCH : MISMATCH;
-    }
-    return err;
+    TRY(device_selector_match(
+        selector->compiled, device->slice->driver, device->doc, meter, out_is_match, error));
+    selector->results[device->number] = *out_is_match ? MATCH : MISMATCH;
+    return ERR_OK;
 }

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/pod_shutdown.h"
@@ -126,11 +127,8 @@ static enum err create_claim(struct pod_sync *sync, const struct doc *entry, str
         GET_TEXT(entry, PodResourceClaim.resourceClaimTemplateName));
     const struct object *object;
     struct doc template, claim;
-    enum err err = lookup_object(sync->input, &key, &template, &object);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(lookup_object(sync->input, &key, &template, &object));
     if (object == NULL) {
         report(sync,
             text_format(arena, "PodResourceClaim %.*s: resource claim template \"%.*s\" not found",
@@ -181,11 +179,10 @@ static enum err sync_entry(struct pod_sync *sync, const struct doc *entry)
     enum pod_claims_state state = pod_claims_name(&sync->pod, entry, &key.name);
     const struct object *object = NULL;
     struct doc claim, status = doc_object();
-    enum err err =
-        state == POD_CLAIMS_NAMED ? lookup_object(sync->input, &key, &claim, &object) : ERR_OK;
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
+    if (state == POD_CLAIMS_NAMED) {
+        TRY(lookup_object(sync->input, &key, &claim, &object));
     }
     if (object != NULL) {
         err = is_bound ? reserve(sync, &claim) : ERR_OK;
@@ -206,18 +203,17 @@ static enum err sync_entry(struct pod_sync *sync, const struct doc *entry)
 static enum err sync_pod(struct pod_sync *sync)
 {
     const struct doc *entries = GET(&sync->pod, Pod.spec.resourceClaims);
-    enum err err = ERR_OK;
 
     if (sync->input->refusal.size > 0) {
         report(sync, sync->input->refusal);
         return ERR_OK;
     }
     name_suffix_init(&sync->suffix, sync->input->chance);
-    for (uint32_t i = 0; i < tree_count(entries) && err == ERR_OK; i++) {
-        err = sync_entry(sync, &entries->elements[i]);
+    for (uint32_t i = 0; i < tree_count(entries); i++) {
+        TRY(sync_entry(sync, &entries->elements[i]));
     }
-    if (err != ERR_OK || !sync->has_created) {
-        return err;
+    if (!sync->has_created) {
+        return ERR_OK;
     }
     SET_STATUS(&sync->tree, &sync->pod, PodStatus.resourceClaimStatuses, sync->statuses);
     return reaction_update(sync->reaction, &sync->tree, KIND_POD, sync->pod);
@@ -321,10 +317,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object = NULL;
     struct object_key key;
     struct doc doc;
-    enum err err = lookup_reconciled(input, &key, &doc, &object);
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &doc, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     if (key.group.size > 0) {
         return input->refusal.size > 0 ? ERR_OK : sync_claim(input, out_reaction, object, &doc);

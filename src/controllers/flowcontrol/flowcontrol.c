@@ -4,6 +4,7 @@
  * levels, and reports in each FlowSchema whether its priority level exists.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -69,14 +70,13 @@ static enum err sync_default(const struct reactor_input *input, struct tree *tre
     struct doc doc, metadata = doc_object(), annotations = doc_object();
     struct doc spec = flowcontrol_defaults_spec(tree, desired);
     const struct object *object;
-    enum err err = lookup_object(input, &key, &doc, &object);
 
+    TRY(lookup_object(input, &key, &doc, &object));
     /* Existing mandatory objects need no update, because validation rejects changes to their
      * specs. */
-    if (err != ERR_OK ||
-        (object != NULL && (flowcontrol_defaults_is_mandatory(key.name) || !is_maintained(&doc) ||
-                               doc_is_equal(GET(&doc, Object.spec), &spec)))) {
-        return err;
+    if (object != NULL && (flowcontrol_defaults_is_mandatory(key.name) || !is_maintained(&doc) ||
+                              doc_is_equal(GET(&doc, Object.spec), &spec))) {
+        return ERR_OK;
     }
     if (object == NULL) {
         doc = doc_object();
@@ -95,16 +95,14 @@ static enum err sync_default(const struct reactor_input *input, struct tree *tre
 static enum err sync_defaults(
     const struct reactor_input *input, struct tree *tree, struct reaction *reaction)
 {
-    enum err err = ERR_OK;
-
     if (view_level(input->view) < LEVEL_PRODUCTION) {
         reaction->again_ms = input->now_ms + LEVEL_POLL_MS;
         return ERR_OK;
     }
-    for (size_t i = 0; i < FLOWCONTROL_DEFAULTS_COUNT && err == ERR_OK; i++) {
-        err = sync_default(input, tree, &flowcontrol_defaults[i], reaction);
+    for (size_t i = 0; i < FLOWCONTROL_DEFAULTS_COUNT; i++) {
+        TRY(sync_default(input, tree, &flowcontrol_defaults[i], reaction));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Status ------------------------------------------------------------------------------------ */
@@ -115,10 +113,10 @@ static enum err write_status(
     const struct object *object;
     struct object_key key;
     struct doc schema;
-    enum err err = lookup_reconciled(input, &key, &schema, &object);
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &schema, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     key = lookup_cluster_key(KIND_PRIORITY_LEVEL_CONFIGURATION,
         GET_TEXT(&schema, FlowSchema.spec.priorityLevelConfiguration.name));

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -265,11 +266,8 @@ static enum err start_job(struct visit *visit, const struct time_zone *zone, int
     struct object_key key = {.group = bytes_of_string("batch"),
         .resource = bytes_of_string("jobs"),
         .namespace = visit->namespace};
-    enum err err = visit->tree.err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(visit->tree.err);
     if (visit->input->refusal.size > 0) {
         record_event(visit, "FailedCreate", true, "Error creating job: ", visit->input->refusal);
         return ERR_OK;
@@ -291,11 +289,8 @@ static enum err try_start(struct visit *visit, const struct time_zone *zone, int
     const struct doc *deadline = GET(visit->spec, CronJobSpec.startingDeadlineSeconds);
     struct bytes policy = GET_TEXT(visit->spec, CronJobSpec.concurrencyPolicy);
     struct doc time = time_of_zone(visit, zone, at);
-    enum err err = visit->tree.err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(visit->tree.err);
     if (deadline != NULL && visit->now - at > deadline->integer) {
         record_event(visit, "MissSchedule", true,
             "Missed scheduled time to start a job: ", doc_bytes(&time));
@@ -307,12 +302,12 @@ static enum err try_start(struct visit *visit, const struct time_zone *zone, int
             bytes_of_string(""));
         return ERR_OK;
     }
-    for (uint32_t i = 0; text_is(policy, "Replace") && i < visit->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; text_is(policy, "Replace") && i < visit->count; i++) {
         if (is_active(&visit->children[i])) {
-            err = delete_child(visit, &visit->children[i]);
+            TRY(delete_child(visit, &visit->children[i]));
         }
     }
-    return err == ERR_OK ? start_job(visit, zone, at) : err;
+    return start_job(visit, zone, at);
 }
 
 static enum err follow_schedule(struct visit *visit)
@@ -360,19 +355,18 @@ static enum err follow_schedule(struct visit *visit)
 static enum err clean_up(struct visit *visit, enum end end, const struct doc *limit)
 {
     int64_t surplus = limit == NULL ? 0 : -limit->integer;
-    enum err err = ERR_OK;
 
     for (uint32_t i = 0; limit != NULL && i < visit->count; i++) {
         surplus += visit->children[i].end == end && !visit->children[i].is_deleting;
     }
     surplus = surplus < DELETE_MAX ? surplus : DELETE_MAX;
-    for (uint32_t i = 0; i < visit->count && surplus > 0 && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < visit->count && surplus > 0; i++) {
         if (visit->children[i].end == end && !visit->children[i].is_deleting) {
-            err = delete_child(visit, &visit->children[i]);
+            TRY(delete_child(visit, &visit->children[i]));
             surplus--;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Count the active Jobs, and report those that have finished or disappeared since the status listed
@@ -452,11 +446,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         .now = (int64_t)(input->now_ms / MS_PER_S)};
     const struct object *object;
     struct object_key key;
-    enum err err = lookup_reconciled(input, &key, &visit.doc, &object);
+    enum err err;
 
+    TRY(lookup_reconciled(input, &key, &visit.doc, &object));
     tree_init(&visit.tree, input->arena);
-    if (err != ERR_OK || object == NULL || HAS(&visit.doc, CronJob.metadata.deletionTimestamp)) {
-        return err;
+    if (object == NULL || HAS(&visit.doc, CronJob.metadata.deletionTimestamp)) {
+        return ERR_OK;
     }
     visit.name = key.name;
     visit.namespace = key.namespace;
@@ -467,23 +462,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     }
     err = find_children(&visit, object);
     read_active(&visit);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (!GET_BOOL(visit.spec, CronJobSpec.suspend)) {
-        err = follow_schedule(&visit);
+        TRY(follow_schedule(&visit));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = clean_up(&visit, END_COMPLETE, GET(visit.spec, CronJobSpec.successfulJobsHistoryLimit));
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = clean_up(&visit, END_FAILED, GET(visit.spec, CronJobSpec.failedJobsHistoryLimit));
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(clean_up(&visit, END_COMPLETE, GET(visit.spec, CronJobSpec.successfulJobsHistoryLimit)));
+    TRY(clean_up(&visit, END_FAILED, GET(visit.spec, CronJobSpec.failedJobsHistoryLimit)));
     return write_status(&visit);
 }
 

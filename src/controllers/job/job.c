@@ -101,28 +101,25 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 static enum err release_orphan(struct job_pass *pass, const struct object *object)
 {
     struct job_pod pod = {.object = object};
-    enum err err;
 
     if (object == NULL || find_job(object, pass->input->view) != NULL) {
         return ERR_OK;
     }
-    err = job_count_load(pass, &pod);
-    if (err != ERR_OK || !object_edit_has_finalizer(&pod.doc, JOB_FINALIZER)) {
-        return err;
+    TRY(job_count_load(pass, &pod));
+    if (!object_edit_has_finalizer(&pod.doc, JOB_FINALIZER)) {
+        return ERR_OK;
     }
     return job_count_release(pass, &pod, false);
 }
 
 static enum err release_all(struct job_pass *pass)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < pass->count; i++) {
         if (pass->pods[i].is_tracked && pass->reaction->decisions_count < JOB_COUNT_MAX) {
-            err = job_count_release(pass, &pass->pods[i], false);
+            TRY(job_count_release(pass, &pass->pods[i], false));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Finished Jobs ----------------------------------------------------------------------------- */
@@ -145,20 +142,18 @@ static enum err expire(struct job_pass *pass)
 {
     const struct doc *left = GET(pass->spec, JobSpec.ttlSecondsAfterFinished);
     int64_t end = left == NULL ? 0 : end_of(pass) + left->integer;
-    enum err err = release_all(pass);
 
-    if (err != ERR_OK || left == NULL || pass->reaction->decisions_count > 0) {
-        return err;
+    TRY(release_all(pass));
+    if (left == NULL || pass->reaction->decisions_count > 0) {
+        return ERR_OK;
     }
     if (end > pass->now) {
         pass->reaction->again_ms = (uint64_t)end * MS_PER_S;
         return ERR_OK;
     }
-    err = reaction_decide(pass->reaction, DECISION_DELETE, pass->kind, pass->job);
-    if (err == ERR_OK) {
-        pass->reaction->decisions[0].is_foreground = true;
-    }
-    return err;
+    TRY(reaction_decide(pass->reaction, DECISION_DELETE, pass->kind, pass->job));
+    pass->reaction->decisions[0].is_foreground = true;
+    return ERR_OK;
 }
 
 /* The TTL also applies to a Job that another controller manages. */
@@ -209,24 +204,19 @@ static enum err begin(struct job_pass *pass)
         err = read_indexes(pass, GET_TEXT(status, JobStatus.completedIndexes), &pass->done);
         pass->succeeded = (int64_t)pass->done.total;
     }
-    return err == ERR_OK && pass->has_index_limit
+    TRY(err);
+    return pass->has_index_limit
                ? read_indexes(pass, GET_TEXT(status, JobStatus.failedIndexes), &pass->lost)
-               : err;
+               : ERR_OK;
 }
 
 /* Delete the active pods. The Job is finished once all pods have terminated and are counted. */
 static enum err end(struct job_pass *pass)
 {
     bool is_failing = job_status_is(pass, "FailureTarget");
-    enum err err = job_count_finished(pass, true);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = job_pods_end(pass, is_failing);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(job_count_finished(pass, true));
+    TRY(job_pods_end(pass, is_failing));
     if (pass->active == 0 && pass->terminating == 0 && !pass->is_more) {
         job_status_finish(pass);
     }
@@ -235,20 +225,16 @@ static enum err end(struct job_pass *pass)
 
 static enum err manage(struct job_pass *pass)
 {
-    enum err err = job_count_finished(pass, false);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(job_count_finished(pass, false));
     job_status_suspend(pass);
     if (job_status_evaluate(pass)) {
-        err = end(pass);
+        TRY(end(pass));
     } else if (GET_BOOL(pass->spec, JobSpec.suspend)) {
-        err = job_pods_end(pass, false);
+        TRY(job_pods_end(pass, false));
     } else if (!pass->is_more) {
-        err = job_pods_manage(pass);
+        TRY(job_pods_manage(pass));
     }
-    return err == ERR_OK ? job_status_write(pass) : err;
+    return job_status_write(pass);
 }
 
 /* `cache` may be NULL. */
@@ -303,11 +289,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct bytes manager;
     const struct object *object;
     struct object_key key;
-    enum err err = object_key_decode(input->key, &key);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(input->key, &key));
     tree_init(&pass.tree, input->arena);
     object = view_get(input->view, &key);
     if (text_is(key.resource, "pods")) {
@@ -318,11 +301,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     }
     pass.name = key.name;
     pass.namespace = key.namespace;
-    err = object_doc_of(object, pass.kind, 0, input->arena, &pass.job);
-    manager = err == ERR_OK ? GET_TEXT(&pass.job, Job.spec.managedBy) : bytes_of(NULL, 0);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, pass.kind, 0, input->arena, &pass.job));
+    manager = GET_TEXT(&pass.job, Job.spec.managedBy);
     if (manager.size > 0 && !text_is(manager, OWN_NAME)) {
         return expire_foreign(&pass);
     }

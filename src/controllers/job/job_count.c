@@ -168,15 +168,9 @@ enum err job_count_read(struct job_pass *pass, const struct object *job)
         .selector = &selector,
         .finalizer = JOB_FINALIZER};
     struct owned_pods owned = {0};
-    enum err err = label_selector_read(GET(pass->spec, JobSpec.selector), arena, &selector);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = owned_pods_find(&owned, &query, &pass->tree, pass->reaction);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(label_selector_read(GET(pass->spec, JobSpec.selector), arena, &selector));
+    TRY(owned_pods_find(&owned, &query, &pass->tree, pass->reaction));
     pass->pods = arena_alloc_array(arena, owned.count, sizeof *pass->pods);
     if (pass->pods == NULL && owned.count > 0) {
         return ERR_NO_MEMORY;
@@ -286,11 +280,8 @@ enum err job_count_release(struct job_pass *pass, struct job_pod *pod, bool is_d
         .grace_seconds = REMOVAL_GRACE_DEFAULT, .propagation = REMOVAL_AS_SET, .now = pass->now};
     struct tree *tree = &pass->tree;
     struct doc doc, metadata, left;
-    enum err err = job_count_load(pass, pod);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(job_count_load(pass, pod));
     doc = tree_shallow(tree, &pod->doc);
     metadata = tree_shallow(tree, GET(&doc, Pod.metadata));
     left = object_edit_other_finalizers(tree, &doc, JOB_FINALIZER);
@@ -316,7 +307,8 @@ static enum err count_success(struct job_pass *pass, struct job_pod *pod)
         err = index_set_add(&pass->done, pod->index, pass->input->arena);
         pass->succeeded = (int64_t)pass->done.total;
     }
-    return err == ERR_OK ? job_count_release(pass, pod, false) : err;
+    TRY(err);
+    return job_count_release(pass, pod, false);
 }
 
 /* Decide whether the failed pod's index may be retried. If it has run out of retries, mark it as
@@ -343,13 +335,9 @@ static enum err count_failure(struct job_pass *pass, struct job_pod *pod, bool i
                       (!pass->is_indexed || pod->index != JOB_NO_INDEX) &&
                       !job_status_is(pass, "SuccessCriteriaMet");
     bool may_retry = false;
-    enum err err = ERR_OK;
 
     if (pass->has_index_limit && !is_ending) {
-        err = check_index_retry(pass, pod, &may_retry);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(check_index_retry(pass, pod, &may_retry));
     }
     if (may_retry) {
         pass->waiting += is_counted;
@@ -363,11 +351,10 @@ enum err job_count_finished(struct job_pass *pass, bool is_ending)
 {
     const struct doc *policy = GET(pass->spec, JobSpec.podFailurePolicy);
     uint32_t counted = 0;
-    enum err err = ERR_OK;
 
     /* Count successes first, because an index that has succeeded needs no retry. */
     for (int pass_number = 0; pass_number < 2; pass_number++) {
-        for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+        for (uint32_t i = 0; i < pass->count; i++) {
             struct job_pod *pod = &pass->pods[i];
 
             if (!pod->is_tracked || (pass_number == 0 ? !pod->is_succeeded : !pod->is_failed)) {
@@ -377,16 +364,12 @@ enum err job_count_finished(struct job_pass *pass, bool is_ending)
                 pass->is_more = true;
                 return ERR_OK;
             }
-            err = job_count_load(pass, pod);
-            if (err != ERR_OK) {
-                return err;
-            }
+            TRY(job_count_load(pass, pod));
             if (pod->is_failed) {
                 pod->action = job_failure_evaluate(&pass->tree, policy, &pod->doc, &pass->verdict);
             }
-            err =
-                pod->is_succeeded ? count_success(pass, pod) : count_failure(pass, pod, is_ending);
+            TRY(pod->is_succeeded ? count_success(pass, pod) : count_failure(pass, pod, is_ending));
         }
     }
-    return err;
+    return ERR_OK;
 }

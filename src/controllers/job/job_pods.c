@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/common/timer_start.h"
@@ -38,16 +39,9 @@ static bool is_active(const struct job_pod *pod)
 
 static enum err delete_pod(struct job_pass *pass, struct job_pod *pod, bool is_counted)
 {
-    enum err err = job_count_load(pass, pod);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = is_counted || !pod->is_tracked ? reaction_delete(pass->reaction, KIND_POD, pod->doc)
-                                         : job_count_release(pass, pod, true);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(job_count_load(pass, pod));
+    TRY(is_counted || !pod->is_tracked ? reaction_delete(pass->reaction, KIND_POD, pod->doc)
+                                       : job_count_release(pass, pod, true));
     record_event(pass, "SuccessfulDelete", "Deleted", pod->facts.name);
     pod->is_deleted = true;
     pod->is_ending = pod->facts.node.size > 0;
@@ -60,22 +54,21 @@ static enum err delete_pod(struct job_pass *pass, struct job_pod *pod, bool is_c
 enum err job_pods_end(struct job_pass *pass, bool is_counted)
 {
     uint32_t deleted = 0;
-    enum err err = ERR_OK;
 
     if (pass->unlisted > 0) {
         pass->needs_all = true;
         return ERR_OK;
     }
-    for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < pass->count; i++) {
         if (is_active(&pass->pods[i])) {
             if (deleted++ == JOB_DELETE_MAX) {
                 pass->is_more = true;
                 break;
             }
-            err = delete_pod(pass, &pass->pods[i], is_counted);
+            TRY(delete_pod(pass, &pass->pods[i], is_counted));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The order of deletion, for qsort_r(). Pods without a valid index come first. */
@@ -91,24 +84,22 @@ static int compare_pods(const void *left, const void *right, void *now)
 
 static enum err delete_surplus(struct job_pass *pass, int64_t surplus)
 {
-    enum err err = ERR_OK;
-
     if (surplus > 0 && pass->cache != NULL) {
         pass->needs_all = true;
         return ERR_OK;
     }
     qsort_r(pass->pods, pass->count, sizeof *pass->pods, compare_pods, &pass->now);
     surplus = surplus < JOB_DELETE_MAX ? surplus : JOB_DELETE_MAX;
-    for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < pass->count; i++) {
         struct job_pod *pod = &pass->pods[i];
         bool is_useless = pass->is_indexed && pod->index == JOB_NO_INDEX;
 
         if (is_active(pod) && (is_useless || surplus > 0)) {
             surplus--;
-            err = delete_pod(pass, pod, false);
+            TRY(delete_pod(pass, pod, false));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Creating ---------------------------------------------------------------------------------- */
@@ -276,18 +267,16 @@ static bool is_job_back_off_over(struct job_pass *pass)
 /* Collect the indexes that already have a pod. */
 static enum err find_taken(const struct job_pass *pass, struct index_set *out_taken)
 {
-    enum err err = ERR_OK;
-
     *out_taken = (struct index_set){0};
-    for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < pass->count; i++) {
         const struct job_pod *pod = &pass->pods[i];
         bool is_there = is_active(pod) || (pass->awaits_termination && pod->is_ending);
 
         if (pod->index != JOB_NO_INDEX && is_there) {
-            err = index_set_add(out_taken, pod->index, pass->input->arena);
+            TRY(index_set_add(out_taken, pod->index, pass->input->arena));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Return the first pod with this index, or NULL. The pods are sorted by compare_waiting(), so that
@@ -347,16 +336,17 @@ static enum err fill_index(
     }
     err = create_pod(pass, suffix, index, before);
     (*missing)--;
-    for (; err == ERR_OK && before != NULL && before < end && before->index == index; before++) {
+    TRY(err);
+    for (; before != NULL && before < end && before->index == index; before++) {
         if (is_waiting(before)) {
             int is_counted = before->action != JOB_ACTION_IGNORE;
 
             pass->failed += is_counted;
             pass->waiting -= is_counted;
-            err = job_count_release(pass, before, false);
+            TRY(job_count_release(pass, before, false));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The first index from `index` on that has neither finished nor a pod. */
@@ -382,14 +372,15 @@ static enum err create_indexed(struct job_pass *pass, struct name_suffix *suffix
     if (pass->count > 1) {
         qsort(pass->pods, pass->count, sizeof *pass->pods, compare_waiting);
     }
-    for (uint32_t i = 0; missing > 0 && err == ERR_OK; i++) {
+    TRY(err);
+    for (uint32_t i = 0; missing > 0; i++) {
         i = next_open(pass, &taken, i);
         if (i >= pass->completions) {
             break;
         }
-        err = fill_index(pass, suffix, i, &missing);
+        TRY(fill_index(pass, suffix, i, &missing));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Desired pod count ------------------------------------------------------------------------- */
@@ -412,10 +403,11 @@ enum err job_pods_manage(struct job_pass *pass)
     uint32_t count = JOB_CREATE_MAX;
     struct name_suffix suffix;
     struct doc sample;
-    enum err err = delete_surplus(pass, pass->active - desired);
+    enum err err;
 
-    if (err != ERR_OK || missing <= 0 || (!pass->has_index_limit && !is_job_back_off_over(pass))) {
-        return err;
+    TRY(delete_surplus(pass, pass->active - desired));
+    if (missing <= 0 || (!pass->has_index_limit && !is_job_back_off_over(pass))) {
+        return ERR_OK;
     }
     if (pass->input->refusal.size > 0) {
         pod_template_note_refusal(pass->input, pass->kind, &pass->job, pass->reaction);
@@ -426,18 +418,21 @@ enum err job_pods_manage(struct job_pass *pass)
     }
     sample = make_pod(
         pass, pass->is_indexed ? 0 : JOB_NO_INDEX, NULL, pass->name, bytes_of_string("sample"));
-    err = pass->tree.err != ERR_OK ? pass->tree.err
-                                   : pod_template_bound(pass->input, &sample, &count);
+    err = pass->tree.err;
+    if (err == ERR_OK) {
+        err = pod_template_bound(pass->input, &sample, &count);
+    }
     if (missing > count) {
         missing = count;
         pass->is_more = true;
     }
     name_suffix_init(&suffix, pass->input->chance);
-    if (err == ERR_OK && pass->is_indexed) {
+    TRY(err);
+    if (pass->is_indexed) {
         return create_indexed(pass, &suffix, missing);
     }
-    for (; missing > 0 && err == ERR_OK; missing--) {
-        err = create_pod(pass, &suffix, JOB_NO_INDEX, NULL);
+    for (; missing > 0; missing--) {
+        TRY(create_pod(pass, &suffix, JOB_NO_INDEX, NULL));
     }
-    return err;
+    return ERR_OK;
 }

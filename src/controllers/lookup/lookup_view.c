@@ -2,6 +2,7 @@
 #include "controllers/lookup/lookup_view.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "state/object_peek.h"
 #include "state/view_owner.h"
@@ -83,9 +84,8 @@ struct object_key lookup_cluster_key(enum builtin kind, struct bytes name)
 enum err lookup_reconciled(const struct reactor_input *input, struct object_key *out_key,
     struct doc *out_doc, const struct object **out_object)
 {
-    enum err err = object_key_decode(input->key, out_key);
-
-    return err == ERR_OK ? lookup_object(input, out_key, out_doc, out_object) : err;
+    TRY(object_key_decode(input->key, out_key));
+    return lookup_object(input, out_key, out_doc, out_object);
 }
 
 enum err lookup_fields(const struct view *view, const char *group, const char *resource,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/pick.h"
+#include "base/try.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -124,15 +125,11 @@ static enum err set_tainted(const struct pass *pass, const struct node *node, bo
 {
     struct tree tree = {.arena = pass->input->arena};
     struct doc doc, spec, taints = doc_array(), taint = doc_object();
-    enum err err;
 
     if (pass->reaction->decisions_count == WRITES_MAX) {
         return ERR_OK; /* The other updates enqueue the key again. */
     }
-    err = object_doc_of(node->object, builtin_kind(KIND_NODE), 0, tree.arena, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(node->object, builtin_kind(KIND_NODE), 0, tree.arena, &doc));
     FOR_EACH (old, GET_LIST(&doc, Node.spec.taints)) {
         if (!is_eviction_taint(old)) {
             tree_append(&tree, &taints, *old);
@@ -203,15 +200,13 @@ static enum err reconcile_zone(const struct pass *pass, const struct node *nodes
 
 static enum err cancel_evictions(const struct pass *pass, const struct node *nodes, size_t count)
 {
-    enum err err = ERR_OK;
-
-    for (size_t i = 0; i < count && err == ERR_OK; i++) {
+    for (size_t i = 0; i < count; i++) {
         report_pause(pass, &nodes[i], "no node is ready");
         if (nodes[i].is_tainted) {
-            err = set_tainted(pass, &nodes[i], false);
+            TRY(set_tainted(pass, &nodes[i], false));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 struct nodes {
@@ -258,35 +253,34 @@ static enum err read_nodes(const struct reactor_input *input, struct nodes *node
     const struct object *object;
     struct index_walk walk;
     struct view_list list;
-    enum err err = ERR_OK;
 
     lookup_walk(&walk, input->view, VALUE_INDEX_UNREADY_NODES);
-    while (err == ERR_OK && nodes->counted_unready < UNHEALTHY_MIN &&
-           (object = index_walk_next(&walk)) != NULL) {
-        err = add_node(nodes, object, input->arena);
+    while (nodes->counted_unready < UNHEALTHY_MIN && (object = index_walk_next(&walk)) != NULL) {
+        TRY(add_node(nodes, object, input->arena));
     }
-    if (err != ERR_OK || nodes->unready == 0 ||
-        (nodes->counted_unready < UNHEALTHY_MIN && is_any_ready(input))) {
-        return err;
+    if (nodes->unready == 0 || (nodes->counted_unready < UNHEALTHY_MIN && is_any_ready(input))) {
+        return ERR_OK;
     }
     *nodes = (struct nodes){0};
     lookup_list_all(&list, input->view, KIND_NODE);
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        err = add_node(nodes, object, input->arena);
+    while ((object = view_list_next(&list)) != NULL) {
+        TRY(add_node(nodes, object, input->arena));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err eviction_rate_reconcile(const struct reactor_input *input, struct reaction *out_reaction)
 {
     const struct pass pass = {input, out_reaction, (int64_t)(input->now_ms / 1000)};
     struct nodes found = {0};
-    enum err err = read_nodes(input, &found);
-    struct node *nodes = found.items;
-    size_t count = found.count;
+    struct node *nodes;
+    size_t count;
 
-    if (err != ERR_OK || found.unready == 0) {
-        return err;
+    TRY(read_nodes(input, &found));
+    nodes = found.items;
+    count = found.count;
+    if (found.unready == 0) {
+        return ERR_OK;
     }
     out_reaction->is_separate = true;
     out_reaction->again_ms = input->now_ms + PERIOD_S * UINT64_C(1000);
@@ -294,11 +288,11 @@ enum err eviction_rate_reconcile(const struct reactor_input *input, struct react
         return cancel_evictions(&pass, nodes, count);
     }
     qsort(nodes, count, sizeof *nodes, compare_nodes);
-    for (size_t first = 0, end = 0; first < count && err == ERR_OK; first = end) {
+    for (size_t first = 0, end = 0; first < count; first = end) {
         while (end < count && compare_zones(&nodes[first], &nodes[end]) == 0) {
             end++;
         }
-        err = reconcile_zone(&pass, &nodes[first], end - first);
+        TRY(reconcile_zone(&pass, &nodes[first], end - first));
     }
-    return err;
+    return ERR_OK;
 }

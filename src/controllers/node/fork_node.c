@@ -8,6 +8,7 @@
  * 240.0.0.0/4 (RFC 1112, section 4), so they cannot be mistaken for those of the source cluster.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -63,10 +64,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct bytes phase;
     struct doc pod;
     int64_t seconds;
-    enum err err = lookup_reconciled(input, &key, &pod, &object);
 
-    if (err != ERR_OK || object == NULL || GET_TEXT(&pod, Pod.spec.nodeName).size == 0) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &pod, &object));
+    if (object == NULL || GET_TEXT(&pod, Pod.spec.nodeName).size == 0) {
+        return ERR_OK;
     }
     phase = GET_TEXT(&pod, Pod.status.phase);
     if (HAS(&pod, Pod.metadata.deletionTimestamp)) {

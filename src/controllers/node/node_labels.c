@@ -3,6 +3,7 @@
  * The controller that copies a node's OS and architecture labels to their deprecated
  * beta.kubernetes.io names, so that old selectors still match.
  */
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup/lookup_view.h"
@@ -51,10 +52,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct doc node, labels;
     struct bytes value;
     struct tree tree = {.arena = input->arena};
-    enum err err = lookup_reconciled(input, &key, &node, &object);
 
-    if (err != ERR_OK || object == NULL || !HAS(&node, Node.metadata.labels)) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &node, &object));
+    if (object == NULL || !HAS(&node, Node.metadata.labels)) {
+        return ERR_OK;
     }
     labels = tree_shallow(&tree, GET(&node, Node.metadata.labels));
     for (size_t i = 0; i < NAMES_COUNT; i++) {

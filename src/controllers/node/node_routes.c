@@ -3,6 +3,7 @@
  * The controller that maintains a NodeRoute for each Node. Agents cannot read other Nodes, but need
  * routes to their pods.
  */
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -89,16 +90,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key, route_key;
     const struct object *object;
     struct doc node, route;
-    enum err err = lookup_reconciled(input, &key, &node, &object);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(lookup_reconciled(input, &key, &node, &object));
     route_key = lookup_cluster_key(KIND_NODE_ROUTE, key.name);
-    err = lookup_object(input, &route_key, &route, &object);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(lookup_object(input, &route_key, &route, &object));
     return decide(input, &route, key.name, &node, out_reaction);
 }
 

@@ -3,6 +3,7 @@
  * The controller that gives every Node the annotation node.alpha.kubernetes.io/ttl: the seconds
  * for which a kubelet may cache Secrets and ConfigMaps. Clients rely on a Node having annotations.
  */
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup/lookup_view.h"
@@ -35,10 +36,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     struct doc node, annotations = doc_object();
     struct tree tree = {.arena = input->arena};
-    enum err err = lookup_reconciled(input, &key, &node, &object);
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &node, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     if (HAS(&node, Node.metadata.annotations)) {
         annotations = tree_shallow(&tree, GET(&node, Node.metadata.annotations));

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -39,11 +40,8 @@ enum err pod_disruption_mark(const struct reactor_input *input, const struct obj
 {
     struct tree tree = {.arena = input->arena};
     struct doc doc;
-    enum err err = object_doc_of(pod, builtin_kind(KIND_POD), OBJECT_DOC_TYPED, input->arena, &doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(pod, builtin_kind(KIND_POD), OBJECT_DOC_TYPED, input->arena, &doc));
     if (disruption->reason != NULL) {
         const struct doc now = lookup_now(input, &tree);
 

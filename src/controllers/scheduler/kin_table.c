@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/siphash.h"
+#include "base/try.h"
 #include "state/occupancy.h"
 
 enum { FILTER_WORDS = 2, FILTER_BITS = 64 * FILTER_WORDS, BITS_PER_ITEM = 3, CAPACITY_MIN = 64 };
@@ -209,7 +210,6 @@ enum err kin_table_refresh(struct kin_table *table, const struct index *index, s
     struct occupancy_walk walk;
     uint64_t range[2];
     uint32_t count, same = 0;
-    enum err err;
 
     table->index = index;
     table->arena = arena;
@@ -220,10 +220,7 @@ enum err kin_table_refresh(struct kin_table *table, const struct index *index, s
     if (table->found == NULL) {
         return arena_refusal(arena, count * sizeof *table->found);
     }
-    err = reserve(table, count);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(reserve(table, count));
     while (same < count && same < table->count &&
            object_map_ahead(&walk.cursor, 0) == table->rows[same].entry) {
         (void)object_map_next(&walk.cursor);
@@ -241,7 +238,6 @@ static enum err decode(
 {
     struct placement_kin **kept, *kin;
     struct occupancy_kin found;
-    enum err err;
 
     if (row->decoded == NULL) {
         row->decoded = arena_alloc(table->arena, sizeof *row->decoded);
@@ -259,10 +255,7 @@ static enum err decode(
         found = read_entry(table, row->entry);
         *kin = (struct placement_kin){.namespace = found.namespace, .id = found.id};
         table->decoded++;
-        err = placement_read_kin(found.packed, is_cut, table->arena, kin);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(placement_read_kin(found.packed, is_cut, table->arena, kin));
         *kept = kin;
     }
     *out_kin = *kept;
@@ -330,26 +323,29 @@ enum err kin_table_find_selected(
     const struct filter wanted = filter_of_selector(selector);
     struct occupancy_walk walk;
     uint64_t all[2], own[2];
-    enum err err = ERR_OK;
 
     seek(table, bytes_of(NULL, 0), &walk, all);
     seek(table, namespace, &walk, own);
     table->found_count = 0;
-    for (uint64_t i = own[0] - all[0]; i < own[1] - all[0] && err == ERR_OK; i++) {
+    for (uint64_t i = own[0] - all[0]; i < own[1] - all[0]; i++) {
         struct kin_row *row = &table->rows[i];
 
         if (!take_budget(&budget, row)) {
             /* A pod that depends on the pods of its own namespace is not placed by some of them. */
-            err = namespace.size > 0 && !row->is_oversized ? ERR_TOO_BIG
-                                                           : add_found(table, row, true);
+            if (namespace.size > 0 && !row->is_oversized) {
+                return ERR_TOO_BIG;
+            }
+            TRY(add_found(table, row, true));
             continue;
         }
-        err = row->has_filters ? ERR_OK : make_filters(table, row);
-        if (err == ERR_OK && contains(&row->filters[0], &wanted)) {
-            err = add_found(table, row, false);
+        if (!row->has_filters) {
+            TRY(make_filters(table, row));
+        }
+        if (contains(&row->filters[0], &wanted)) {
+            TRY(add_found(table, row, false));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static bool may_select(const struct kin_row *row, const struct filter *pod)
@@ -364,21 +360,23 @@ enum err kin_table_find_constrained(
     const struct filter pod = query == KIN_TABLE_TERMS ? filter_of_kin(kin) : (struct filter){0};
     const uint16_t ports = query == KIN_TABLE_PORTS ? ports_of(kin) : 0;
     struct budget budget = {.share_max = PLACEMENT_SHARE_MAX};
-    enum err err = ERR_OK;
 
     table->found_count = 0;
-    for (uint32_t i = 0; i < table->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < table->count; i++) {
         struct kin_row *row = &table->rows[i];
 
         if (!take_budget(&budget, row)) {
-            err = query == KIN_TABLE_TERMS ? ERR_OK : add_found(table, row, true);
+            if (query != KIN_TABLE_TERMS) {
+                TRY(add_found(table, row, true));
+            }
         } else if (query != KIN_TABLE_CUT) {
-            err = row->has_filters ? ERR_OK : make_filters(table, row);
-            if (err == ERR_OK &&
-                (query == KIN_TABLE_TERMS ? may_select(row, &pod) : (row->ports & ports) != 0)) {
-                err = add_found(table, row, false);
+            if (!row->has_filters) {
+                TRY(make_filters(table, row));
+            }
+            if (query == KIN_TABLE_TERMS ? may_select(row, &pod) : (row->ports & ports) != 0) {
+                TRY(add_found(table, row, false));
             }
         }
     }
-    return err;
+    return ERR_OK;
 }

@@ -175,17 +175,9 @@ static enum err read_node(
     enum err err = object_key_decode(object_key_encoded(object), &key);
 
     arena_reset(&node->arena);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pick_read(object_body(object), pick_node, &node->arena, &node->doc);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_taints(node, GET(&node->doc, Node.spec.taints));
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(pick_read(object_body(object), pick_node, &node->arena, &node->doc));
+    TRY(read_taints(node, GET(&node->doc, Node.spec.taints)));
     object_unref(node->object);
     node->object = object_ref(object);
     node->name = key.name;
@@ -242,7 +234,6 @@ enum err node_cache_topology(
     struct node_cache *cache, struct bytes key, const struct placement_topology **out_topology)
 {
     struct placement_topology *topology;
-    enum err err;
 
     for (uint32_t i = 0; i < cache->topologies_count; i++) {
         if (bytes_are_equal(cache->topologies[i].key, key)) {
@@ -255,13 +246,13 @@ enum err node_cache_topology(
     } else {
         topology = arena_alloc(&cache->tables, sizeof *topology);
     }
-    err = topology == NULL ? arena_refusal(&cache->tables, sizeof *topology)
-                           : read_topology(cache, key, topology);
-    if (err == ERR_OK) {
-        cache->topologies_count += cache->topologies_count < NODE_CACHE_TOPOLOGIES_MAX;
-        *out_topology = topology;
+    if (topology == NULL) {
+        return arena_refusal(&cache->tables, sizeof *topology);
     }
-    return err;
+    TRY(read_topology(cache, key, topology));
+    cache->topologies_count += cache->topologies_count < NODE_CACHE_TOPOLOGIES_MAX;
+    *out_topology = topology;
+    return ERR_OK;
 }
 
 /* -- Images ------------------------------------------------------------------------------------ */
@@ -470,10 +461,11 @@ static enum err refresh_node(struct node_cache *cache, uint32_t position, struct
     if (is_moved) {
         drop_topologies(cache);
     }
-    for (uint32_t i = 0; i < cache->images_count && err == ERR_OK; i++) {
+    TRY(err);
+    for (uint32_t i = 0; i < cache->images_count; i++) {
         set_image_size(&cache->images[i], position, size_on(node, cache->images[i].name));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Merge the usage records into the nodes. Both are sorted by name, and a record may name a node
@@ -532,17 +524,17 @@ static enum err refresh(struct node_cache *cache, const struct view *view)
 {
     struct object_map_cursor cursor;
     uint64_t count = seek(view, "nodes", &cursor);
-    enum err err = refresh_list(cache, cursor, count);
 
-    for (uint32_t i = 0; i < cache->count && err == ERR_OK; i++) {
+    TRY(refresh_list(cache, cursor, count));
+    for (uint32_t i = 0; i < cache->count; i++) {
         struct object *object = object_map_next(&cursor);
 
-        err = cache->nodes[i].object == object ? ERR_OK : refresh_node(cache, i, object);
+        if (cache->nodes[i].object != object) {
+            TRY(refresh_node(cache, i, object));
+        }
     }
-    if (err == ERR_OK) {
-        refresh_usages(cache, view_index(view));
-    }
-    return err;
+    refresh_usages(cache, view_index(view));
+    return ERR_OK;
 }
 
 enum err node_cache_refresh(struct node_cache *cache, const struct view *view)

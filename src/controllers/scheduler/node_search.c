@@ -2,6 +2,7 @@
 #include "controllers/scheduler/node_search.h"
 
 #include "base/check.h"
+#include "base/try.h"
 
 enum {
     SEARCH_MAX = 64 << 20,
@@ -188,9 +189,7 @@ enum err node_search_try_some(struct node_search *search, const struct placement
     enum err err = begin(search, pod);
 
     node_search_forget(search);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     search->reasons.count = search->suitable_count = search->hopeful_count = search->refusing = 0;
     *out_is_suitable = false;
     for (uint32_t i = 0; i < count && !*out_is_suitable; i++) {

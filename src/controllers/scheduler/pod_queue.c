@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/scheduler/node_cache.h"
 #include "controllers/scheduler/scheduler.h"
@@ -196,11 +197,9 @@ enum err pod_queue_begin(struct pod_queue *queue, struct node_search *search, ui
     const uint32_t count = (uint32_t)(object_map_rank(index, bytes_of(&end, 1)) -
                                       object_map_rank(index, bytes_of(&first, 1)));
     struct object_map_cursor cursor;
-    enum err err = reserve(queue, count);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(reserve(queue, count));
     object_map_seek(&cursor, index, bytes_of(&first, 1));
     merge(queue, view, &cursor, count);
     err = unschedulable_pods_begin(&queue->unschedulable, search);

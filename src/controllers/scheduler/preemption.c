@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/scheduler/node_cache.h"
@@ -66,11 +67,8 @@ static enum err read_budget(
     static const struct pick status[] = {{"disruptionsAllowed", NULL}, {NULL, NULL}};
     static const struct pick fields[] = {{"spec", spec}, {"status", status}, {NULL, NULL}};
     struct doc doc;
-    enum err err = pick_read(object_body(object), fields, arena, &doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pick_read(object_body(object), fields, arena, &doc));
     *out_budget = (struct preemption_budget){.namespace = lookup_key(object).namespace,
         .allowed = GET_INT(&doc, PodDisruptionBudget.status.disruptionsAllowed)};
     return label_selector_read(
@@ -338,9 +336,7 @@ static enum err try_node(struct preemption *preemption, const struct placement_p
         node_reasons_add(reasons, bytes_of_string("node(s) had pods too large to preempt"), 1);
         return ERR_OK;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     for (uint32_t i = 0; i < count; i++) {
         move(preemption, &pods[i], true);
     }
@@ -463,14 +459,15 @@ static enum err try_nodes(struct preemption *preemption, const struct placement_
     enum err err = read_budgets(preemption);
 
     preemption->candidates = 0;
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
-        err = try_node(
-            preemption, pod, node_search_candidate(search, (begin + i) % count), best, reasons);
+    TRY(err);
+    for (uint32_t i = 0; i < count; i++) {
+        TRY(try_node(
+            preemption, pod, node_search_candidate(search, (begin + i) % count), best, reasons));
         if (preemption->candidates >= enough && best->broken == 0) {
             break;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err preemption_find(struct preemption *preemption, const struct placement_pod *pod,
@@ -479,7 +476,6 @@ enum err preemption_find(struct preemption *preemption, const struct placement_p
     struct placement *placement = preemption->search->placement;
     struct candidate best = {.node = PLACEMENT_NOWHERE};
     struct node_reasons reasons = {.count = 0};
-    enum err err;
 
     *out_outcome = (struct preemption_outcome){.node = PLACEMENT_NOWHERE};
     if (!preemption_is_allowed(pod)) {
@@ -493,10 +489,7 @@ enum err preemption_find(struct preemption *preemption, const struct placement_p
             "preemption: not eligible due to a terminating pod on the nominated node.");
         return ERR_OK;
     }
-    err = try_nodes(preemption, pod, &best, &reasons);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(try_nodes(preemption, pod, &best, &reasons));
     out_outcome->node = best.node;
     if (best.node != PLACEMENT_NOWHERE) {
         return add_victims(preemption, pod, &best);

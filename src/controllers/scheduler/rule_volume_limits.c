@@ -4,6 +4,7 @@
 #include "base/pack.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -78,9 +79,7 @@ static enum err add_claim(const struct view *view, struct bytes namespace, struc
             object_peek_text(claim, "spec", "storageClassName"), provisioner, arena, &doc);
         csi_volume.volume = text_format(arena, "%.*s/%.*s", TEXT_OF(namespace), TEXT_OF(name));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     csi_volume.driver = field_get_text(&doc, driver);
     return csi_volume.driver.size == 0 ? ERR_OK : add_volume(csi_volumes, csi_volume, arena);
 }
@@ -96,27 +95,24 @@ static enum err add_pod(const struct view *view, const struct object *pod, struc
     struct volume_needs_names names;
     const struct doc *volumes;
     struct doc doc;
-    enum err err = volume_needs_names(pod, arena, &names);
 
-    for (uint32_t i = 0; err == ERR_OK && i < names.count; i++) {
-        err = add_claim(view, key.namespace, names.items[i], arena, csi_volumes);
+    TRY(volume_needs_names(pod, arena, &names));
+    for (uint32_t i = 0; i < names.count; i++) {
+        TRY(add_claim(view, key.namespace, names.items[i], arena, csi_volumes));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pick_read(object_body(pod), needed, arena, &doc);
-    volumes = err == ERR_OK ? GET(&doc, Pod.spec.volumes) : NULL;
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(volumes); i++) {
+    TRY(pick_read(object_body(pod), needed, arena, &doc));
+    volumes = GET(&doc, Pod.spec.volumes);
+    for (uint32_t i = 0; i < tree_count(volumes); i++) {
         const struct doc *one = &volumes->elements[i];
         struct csi_volume csi_volume = {.driver = GET_TEXT(one, Volume.csi.driver)};
 
         if (csi_volume.driver.size > 0) {
             csi_volume.volume = text_format(arena, "%.*s/%.*s/%.*s", TEXT_OF(key.namespace),
                 TEXT_OF(key.name), TEXT_OF(GET_TEXT(one, Volume.name)));
-            err = add_volume(csi_volumes, csi_volume, arena);
+            TRY(add_volume(csi_volumes, csi_volume, arena));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- A node ------------------------------------------------------------------------------------ */
@@ -157,18 +153,19 @@ static enum err read_node(
         }
     }
     view_find(&walk, placement->view, INDEX_ATTACHED_TO, name);
-    while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
+    TRY(err);
+    while ((object = index_walk_next(&walk)) != NULL) {
         struct pack_reader reader;
 
         pack_reader_init(&reader, object_peek_value(object, "spec", "source"));
         if (pack_enter(&reader, "persistentVolumeName")) {
-            err = add_volume(csi_volumes,
+            TRY(add_volume(csi_volumes,
                 (struct csi_volume){.driver = object_peek_text(object, "spec", "attacher"),
                     .volume = pack_read_str(&reader, SIZE_MAX)},
-                search->arena);
+                search->arena));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Return the CSINode's entry for the driver, or NULL. */
@@ -209,14 +206,14 @@ static enum err read_driver_policy(const struct rule_search *search, struct csi_
     static const struct pick spec[] = {{"preventPodSchedulingIfMissing", NULL}, {NULL, NULL}};
     static const struct pick needed[] = {{"spec", spec}, {NULL, NULL}};
     struct doc doc;
-    enum err err = lookup_fields(search->placement->view, "storage.k8s.io", "csidrivers",
-        csi_volume->driver, needed, search->arena, &doc);
 
-    if (err == ERR_OK && GET_BOOL(&doc, CSIDriver.spec.preventPodSchedulingIfMissing)) {
+    TRY(lookup_fields(search->placement->view, "storage.k8s.io", "csidrivers", csi_volume->driver,
+        needed, search->arena, &doc));
+    if (GET_BOOL(&doc, CSIDriver.spec.preventPodSchedulingIfMissing)) {
         csi_volume->missing = text_format(search->arena,
             "%.*s CSI driver is not installed on the node", TEXT_OF(csi_volume->driver));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err prepare(struct rule_search *search, void **out_state)

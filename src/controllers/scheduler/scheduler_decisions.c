@@ -4,6 +4,7 @@
 
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"
 #include "controllers/reaction.h"
@@ -60,20 +61,13 @@ enum err scheduler_bind(struct pass *pass, const struct object *pod, struct byte
     struct doc spec = doc_object();
     struct decision *decision;
     struct tree tree;
-    enum err err = object_doc_reference(pod, pass->input->arena, &event.about);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_reference(pod, pass->input->arena, &event.about));
     tree_init(&tree, pass->input->arena);
     tree_set(&tree, &spec, "nodeName", doc_string(node));
     tree_set(&tree, &event.about, "spec", spec);
-    err = tree.err == ERR_OK
-              ? reaction_decide(pass->reaction, DECISION_BIND, pass->kind, event.about)
-              : tree.err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(tree.err);
+    TRY(reaction_decide(pass->reaction, DECISION_BIND, pass->kind, event.about));
     decision = &pass->reaction->decisions[pass->reaction->decisions_count - 1];
     decision->outcome = scheduler_placed;
     /* A pod that others write to fails at most one batch: after that it is no longer new. */
@@ -95,25 +89,17 @@ static enum err decide_refusal(struct pass *pass, const struct refusal *told)
         .has_generation = true};
     struct tree tree;
     struct doc doc, *status;
-    enum err err = object_doc_of(told->pod, pass->kind, OBJECT_DOC_TYPED, pass->input->arena, &doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(told->pod, pass->kind, OBJECT_DOC_TYPED, pass->input->arena, &doc));
     tree_init(&tree, pass->input->arena);
     condition.now = now_of(pass, &tree);
     pod_condition_set(&tree, &doc, &condition);
     status = tree_object_in(&tree, &doc, "status");
-    if (tree.err != ERR_OK) {
-        return tree.err;
-    }
+    TRY(tree.err);
     (void)doc_object_remove(status, bytes_of_string("nominatedNodeName"));
     tree_set_some(&tree, status, "nominatedNodeName", told->nominated);
-    err = tree.err == ERR_OK ? reaction_decide(pass->reaction, DECISION_UPDATE, pass->kind, doc)
-                             : tree.err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(tree.err);
+    TRY(reaction_decide(pass->reaction, DECISION_UPDATE, pass->kind, doc));
     pass->reaction->decisions[pass->reaction->decisions_count - 1].outcome = scheduler_refused;
     event.about = doc;
     event.after = pass->reaction->decisions_count;
@@ -135,27 +121,21 @@ static enum err send_away(struct pass *pass, const struct preemption_victim *vic
     char preemptor[UUID_TEXT_SIZE + 1];
     struct tree tree;
     struct doc doc;
-    enum err err =
-        object_doc_of(victim->pod, pass->kind, OBJECT_DOC_TYPED, pass->input->arena, &doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(victim->pod, pass->kind, OBJECT_DOC_TYPED, pass->input->arena, &doc));
     tree_init(&tree, pass->input->arena);
     condition.now = now_of(pass, &tree);
     condition.has_generation = true;
     pod_condition_set(&tree, &doc, &condition);
     (void)removal_begin(&tree, pass->kind, &options, &doc);
-    err = tree.err == ERR_OK ? reaction_decide(pass->reaction, DECISION_UPDATE, pass->kind, doc)
-                             : tree.err;
-    if (err == ERR_OK) {
-        event.about = doc;
-        event.after = pass->reaction->decisions_count;
-        uuid_write(victim->preemptor, preemptor);
-        reaction_note(pass->reaction, pass->input->arena, &event, false,
-            "Preempted by pod %s on node %.*s", preemptor, TEXT_OF(victim->node));
-    }
-    return err;
+    TRY(tree.err);
+    TRY(reaction_decide(pass->reaction, DECISION_UPDATE, pass->kind, doc));
+    event.about = doc;
+    event.after = pass->reaction->decisions_count;
+    uuid_write(victim->preemptor, preemptor);
+    reaction_note(pass->reaction, pass->input->arena, &event, false,
+        "Preempted by pod %s on node %.*s", preemptor, TEXT_OF(victim->node));
+    return ERR_OK;
 }
 
 bool scheduler_is_in_window(const struct pass *pass, const struct queued_pod *item)
@@ -192,17 +172,15 @@ enum err scheduler_tell_refused(struct pass *pass)
 {
     const struct preemption *preemption = &pass->preemption;
     size_t size = 0; /* Of the victims. */
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < pass->refusals_count && err == ERR_OK && has_room(pass, 0); i++) {
-        err = decide_refusal(pass, &pass->refusals[i]);
+    for (uint32_t i = 0; i < pass->refusals_count && has_room(pass, 0); i++) {
+        TRY(decide_refusal(pass, &pass->refusals[i]));
     }
-    for (uint32_t i = 0; i < preemption->victims_count && err == ERR_OK && has_room(pass, size);
-         i++) {
+    for (uint32_t i = 0; i < preemption->victims_count && has_room(pass, size); i++) {
         size += object_body(preemption->victims[i].pod).size;
-        err = send_away(pass, &preemption->victims[i]);
+        TRY(send_away(pass, &preemption->victims[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A pod of the kin's namespace and first node that has pod affinity; NULL: there is none. */

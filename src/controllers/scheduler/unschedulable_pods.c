@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/sha256.h"
+#include "base/try.h"
 #include "controllers/device/device_inventory.h"
 #include "controllers/scheduler/node_cache.h"
 #include "controllers/scheduler/preemption.h"
@@ -254,12 +255,7 @@ static enum err make_key(const struct placement_pod *pod, bool is_wide, uint8_t 
         return ERR_OK;
     }
     for (unsigned i = 0; i < (is_wide ? 3u : 1u); i++) {
-        enum err err =
-            doc_msgpack_encode(docs[i] != NULL ? docs[i] : &none, DOC_WALK_AS_IS, &packed);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(doc_msgpack_encode(docs[i] != NULL ? docs[i] : &none, DOC_WALK_AS_IS, &packed));
     }
     parts[1] = buffer_bytes(&packed);
     sha256_of_parts(parts, 2, key);

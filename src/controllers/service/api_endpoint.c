@@ -12,6 +12,7 @@
 #include "base/doc_msgpack.h"
 #include "base/ip.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -84,13 +85,13 @@ static enum err read_record(
     const struct reactor_input *input, const struct object *object, struct servers *servers)
 {
     struct doc body;
-    enum err err = doc_msgpack_decode(object_body(object), input->arena, &body, NULL);
 
-    if (err == ERR_OK && !tree_is_true(&body, "removed")) {
+    TRY(doc_msgpack_decode(object_body(object), input->arena, &body, NULL));
+    if (!tree_is_true(&body, "removed")) {
         servers->has_any = true;
         add_server(servers, tree_text(&body, "address"));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Whether the record's server is still a member of the cluster. */
@@ -111,13 +112,14 @@ static enum err read_servers(const struct reactor_input *input, struct servers *
 {
     struct view_list list;
     const struct object *object;
-    enum err err = ERR_OK;
 
     lookup_list_resource(&list, input->view, "reckon.dev", "apiservers", bytes_of(NULL, 0));
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        err = is_member(input, object) ? read_record(input, object, servers) : ERR_OK;
+    while ((object = view_list_next(&list)) != NULL) {
+        if (is_member(input, object)) {
+            TRY(read_record(input, object, servers));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Whether an earlier server has the same port and family. */
@@ -180,11 +182,8 @@ static enum err put(const struct reactor_input *input, struct tree *tree, enum b
     struct object_key key = lookup_key_in(builtin, bytes_of_string("default"), name);
     struct doc old, doc, metadata, labels = doc_object();
     const struct object *object;
-    enum err err = lookup_object(input, &key, &old, &object);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(lookup_object(input, &key, &old, &object));
     doc = object == NULL ? doc_object() : tree_shallow(tree, &old);
     metadata = tree_shallow(tree, GET(&old, Object.metadata));
     tree_set(tree, &labels, label, doc_text(value));
@@ -234,27 +233,21 @@ static enum err delete_unused_slices(
     struct object_key_range range;
     struct view_list list;
     const struct object *object;
-    enum err err = object_key_encode(&key, &begin);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = object_key_range_of(key.group, key.resource, key.namespace, &range);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = view_list_init(&list, input->view, &range, object_key_bytes_of(&begin), 0);
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL &&
+    TRY(object_key_encode(&key, &begin));
+    TRY(object_key_range_of(key.group, key.resource, key.namespace, &range));
+    TRY(view_list_init(&list, input->view, &range, object_key_bytes_of(&begin), 0));
+    while ((object = view_list_next(&list)) != NULL &&
            text_begins((key = lookup_key(object)).name, NAME "-v")) {
         struct doc doc;
 
         if ((text_begins(key.name, NAME "-v4-") || text_begins(key.name, NAME "-v6-")) &&
             !is_used(input, servers, key.name)) {
-            err = lookup_object(input, &key, &doc, &object);
-            err = err == ERR_OK ? reaction_delete(reaction, KIND_ENDPOINT_SLICE, doc) : err;
+            TRY(lookup_object(input, &key, &doc, &object));
+            TRY(reaction_delete(reaction, KIND_ENDPOINT_SLICE, doc));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err put_slice(const struct reactor_input *input, struct tree *tree,
@@ -281,13 +274,10 @@ static enum err delete_all(
         struct object_key key = object_key_of(kind->stored_group, kind->plural, "default", NAME);
         const struct object *object;
         struct doc doc;
-        enum err err = lookup_object(input, &key, &doc, &object);
 
-        if (err == ERR_OK && object != NULL) {
-            err = reaction_decide(reaction, DECISION_DELETE, kind, doc);
-        }
-        if (err != ERR_OK) {
-            return err;
+        TRY(lookup_object(input, &key, &doc, &object));
+        if (object != NULL) {
+            TRY(reaction_decide(reaction, DECISION_DELETE, kind, doc));
         }
     }
     return delete_unused_slices(input, servers, reaction);
@@ -321,14 +311,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         tree_append(&tree, &subsets, subset);
     }
     SET_FIELD(&tree, &desired, Endpoints.subsets, subsets);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = put(input, &tree, KIND_ENDPOINTS, bytes_of_string(NAME), SKIP_MIRROR, "true", &desired,
-        out_reaction);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(put(input, &tree, KIND_ENDPOINTS, bytes_of_string(NAME), SKIP_MIRROR, "true", &desired,
+        out_reaction));
     return delete_unused_slices(input, &servers, out_reaction);
 }
 

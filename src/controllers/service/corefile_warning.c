@@ -4,6 +4,7 @@
  * them, serves the cluster. An installed CoreDNS gives the Service kube-dns a selector.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
@@ -42,14 +43,14 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     struct object_key key;
     struct doc config_map;
-    enum err err = lookup_reconciled(input, &key, &config_map, &object);
 
-    if (err == ERR_OK && object != NULL && has_builtin_dns(input->view)) {
+    TRY(lookup_reconciled(input, &key, &config_map, &object));
+    if (object != NULL && has_builtin_dns(input->view)) {
         reaction_warn(out_reaction, input->arena, object, "CorefileIgnored",
             "the built-in DNS does not read this ConfigMap; use the ConfigMap kube-system/kube-dns "
             "for stub domains, upstreams and hosts, or install CoreDNS");
     }
-    return err;
+    return ERR_OK;
 }
 
 const struct reactor corefile_warning_reactor = {

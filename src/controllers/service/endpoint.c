@@ -7,6 +7,7 @@
 #include "controllers/service/endpoint.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -136,14 +137,13 @@ static enum err delete_endpoints(
     const struct object *object;
     struct bytes manager;
     struct doc doc;
-    enum err err;
 
     key.resource = bytes_of_string("endpoints");
-    err = lookup_object(input, &key, &doc, &object);
-    if (err != ERR_OK || object == NULL ||
+    TRY(lookup_object(input, &key, &doc, &object));
+    if (object == NULL ||
         !object_peek_label(object, bytes_of_string(ENDPOINT_SET_MANAGED_BY), &manager) ||
         !text_is(manager, ENDPOINT_SET_MANAGER)) {
-        return err;
+        return ERR_OK;
     }
     return reaction_delete(reaction, KIND_ENDPOINTS, doc);
 }
@@ -154,11 +154,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     const struct object *service;
     struct tree tree;
-    enum err err = object_key_decode(input->key, &key);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(input->key, &key));
     tree_init(&tree, input->arena);
     service = view_get(input->view, &key);
     if (service == NULL) {
@@ -170,14 +167,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         return ERR_OK;
     }
     out_reaction->is_separate = true;
-    err = endpoint_set_read(input, &tree, service, &set);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = endpoint_slices_decide(&set, out_reaction);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(endpoint_set_read(input, &tree, service, &set));
+    TRY(endpoint_slices_decide(&set, out_reaction));
     return endpoint_object_decide(&set, out_reaction);
 }
 

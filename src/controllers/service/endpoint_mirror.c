@@ -4,6 +4,7 @@
  * selector to EndpointSlices, because the components that route traffic read only EndpointSlices.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -98,11 +99,9 @@ static enum err put_slice(
     struct tree *tree = &mirror->tree;
     struct doc old, slice;
     bool is_new, is_other;
-    enum err err = next_existing(mirror, &old);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(next_existing(mirror, &old));
     is_other = old.type != DOC_NULL &&
                !text_is(GET_TEXT(&old, EndpointSlice.addressType), family == 0 ? "IPv4" : "IPv6");
     if (is_other) { /* addressType is immutable. */
@@ -114,8 +113,9 @@ static enum err put_slice(
     SET_FIELD(tree, &slice, EndpointSlice.addressType, doc_text(family == 0 ? "IPv4" : "IPv6"));
     SET_FIELD(tree, &slice, EndpointSlice.endpoints, *endpoints);
     SET_FIELD(tree, &slice, EndpointSlice.ports, *ports);
-    if (err != ERR_OK || tree->err != ERR_OK || (!is_new && doc_is_equal(&old, &slice))) {
-        return err != ERR_OK ? err : tree->err;
+    TRY(err);
+    if (tree->err != ERR_OK || (!is_new && doc_is_equal(&old, &slice))) {
+        return tree->err;
     }
     return reaction_write(mirror->reaction, tree, KIND_ENDPOINT_SLICE, slice, is_new);
 }
@@ -161,12 +161,11 @@ static enum err mirror_family(struct mirror *mirror, const struct doc *subset, i
         FIELD(EndpointSubset.addresses), FIELD(EndpointSubset.notReadyAddresses)};
     struct doc ports = make_ports(&mirror->tree, GET(subset, EndpointSubset.ports));
     struct doc endpoints = doc_array();
-    enum err err = ERR_OK;
 
     for (int k = 0; k < 2; k++) {
         const struct doc *list = field_get(subset, lists[k]);
 
-        for (uint32_t i = 0; err == ERR_OK && i < tree_count(list); i++) {
+        for (uint32_t i = 0; i < tree_count(list); i++) {
             struct bytes ip = GET_TEXT(&list->elements[i], EndpointAddress.ip);
 
             if ((ip.size > 0 && memchr(ip.base, ':', ip.size) != NULL) != (family == 1)) {
@@ -175,13 +174,12 @@ static enum err mirror_family(struct mirror *mirror, const struct doc *subset, i
             tree_append(&mirror->tree, &endpoints,
                 make_endpoint(&mirror->tree, &list->elements[i], k == 0));
             if (endpoints.count == SLICE_MAX) {
-                err = put_slice(mirror, family, &endpoints, &ports);
+                TRY(put_slice(mirror, family, &endpoints, &ports));
                 endpoints = doc_array();
             }
         }
     }
-    return err == ERR_OK && endpoints.count > 0 ? put_slice(mirror, family, &endpoints, &ports)
-                                                : err;
+    return endpoints.count > 0 ? put_slice(mirror, family, &endpoints, &ports) : ERR_OK;
 }
 
 /* Mirror only the Endpoints of a Service without a selector, unless they opt out or are a leader
@@ -210,11 +208,11 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     struct doc rest;
     uint64_t seed;
-    enum err err = lookup_reconciled(input, &key, &mirror.endpoints, &mirror.object);
 
+    TRY(lookup_reconciled(input, &key, &mirror.endpoints, &mirror.object));
     tree_init(&mirror.tree, input->arena);
-    if (err != ERR_OK || mirror.object == NULL) {
-        return err; /* The slices of deleted Endpoints are garbage-collected. */
+    if (mirror.object == NULL) {
+        return ERR_OK; /* The slices of deleted Endpoints are garbage-collected. */
     }
     memcpy(&seed, object_uid(mirror.object), sizeof seed);
     name_suffix_init(&mirror.suffix, seed);
@@ -222,17 +220,16 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     mirror.labels = slice_labels_make(&mirror.tree, &mirror.endpoints, SLICE_LABELS_MIRROR);
     out_reaction->is_separate = true;
     subsets = should_mirror(&mirror) ? GET(&mirror.endpoints, Endpoints.subsets) : NULL;
-    for (uint32_t i = 0; err == ERR_OK && i < 2 * tree_count(subsets); i++) {
-        err = mirror_family(&mirror, &subsets->elements[i / 2], (int)(i % 2));
+    for (uint32_t i = 0; i < 2 * tree_count(subsets); i++) {
+        TRY(mirror_family(&mirror, &subsets->elements[i / 2], (int)(i % 2)));
     }
-    while (err == ERR_OK) {
-        err = next_existing(&mirror, &rest);
-        if (err != ERR_OK || rest.type == DOC_NULL) {
-            return err;
+    for (;;) {
+        TRY(next_existing(&mirror, &rest));
+        if (rest.type == DOC_NULL) {
+            return ERR_OK;
         }
-        err = reaction_delete(out_reaction, KIND_ENDPOINT_SLICE, rest);
+        TRY(reaction_delete(out_reaction, KIND_ENDPOINT_SLICE, rest));
     }
-    return err;
 }
 
 const struct reactor endpoint_mirror_reactor = {.name = "endpointslicemirroring-controller",

@@ -3,6 +3,7 @@
  * Writes the Endpoints object of a Service with a selector. Old clients read it instead of
  * EndpointSlices.
  */
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -144,13 +145,9 @@ enum err endpoint_object_decide(struct endpoint_set *set, struct reaction *react
     struct object_key key = lookup_key(set->object);
     const struct object *object;
     struct doc old, desired, subsets;
-    enum err err;
 
     key.resource = bytes_of_string("endpoints");
-    err = lookup_object(set->input, &key, &old, &object);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(lookup_object(set->input, &key, &old, &object));
     subsets = make_subsets(&builder);
     desired = object == NULL ? doc_object() : tree_shallow(set->tree, &old);
     SET_FIELD(set->tree, &desired, Endpoints.metadata,

@@ -3,6 +3,7 @@
  * Endpoints controller: collects the endpoints of a Service from its pods, resolves named target
  * ports and groups the endpoints by ports.
  */
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/common/object_edit.h"
@@ -41,15 +42,14 @@ static enum err resolve_port(struct endpoint_set *set, const struct doc *port,
     const struct doc *app_protocol = GET(port, ServicePort.appProtocol);
     int64_t number = target != NULL && target->type == DOC_INT ? target->integer : 0;
     struct doc resolved = doc_object();
-    enum err err = ERR_OK;
 
     *out_port = doc_null();
     if (target != NULL && target->type == DOC_STRING) {
-        err = endpoint_pod_port(pod, doc_bytes(target), GET_TEXT(port, ServicePort.protocol),
-            set->input->arena, &number);
+        TRY(endpoint_pod_port(pod, doc_bytes(target), GET_TEXT(port, ServicePort.protocol),
+            set->input->arena, &number));
     }
-    if (err != ERR_OK || number == 0) {
-        return err;
+    if (number == 0) {
+        return ERR_OK;
     }
     SET_FIELD(set->tree, &resolved, DiscoveryEndpointPort.name,
         doc_string(GET_TEXT(port, ServicePort.name)));
@@ -107,16 +107,14 @@ static enum err choose_group(
     }
     FOR_EACH (service_port, ports) {
         struct doc port;
-        enum err err = resolve_port(set, service_port, pod, &port);
 
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(resolve_port(set, service_port, pod, &port));
         if (port.type == DOC_OBJECT) {
             tree_append(set->tree, &resolved, port);
         }
     }
-    return set->tree->err != ERR_OK ? set->tree->err : find_group(set, resolved, out_group);
+    TRY(set->tree->err);
+    return find_group(set, resolved, out_group);
 }
 
 /* -- Pods -------------------------------------------------------------------------------------- */
@@ -127,16 +125,12 @@ static enum err consider(struct endpoint_set *set, const struct object *object)
     struct endpoint_pod pod;
     struct endpoint *items;
     uint32_t group;
-    enum err err;
 
     endpoint_pod_read(object, &pod);
     if (pod.is_finished || pod.addresses[0].size + pod.addresses[1].size == 0) {
         return ERR_OK;
     }
-    err = choose_group(set, object, &group);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(choose_group(set, object, &group));
     items = arena_array_reserve(
         set->input->arena, set->items, set->count, &set->capacity, sizeof *items);
     if (items == NULL) {
@@ -155,20 +149,17 @@ enum err endpoint_set_read(const struct reactor_input *input, struct tree *tree,
 {
     struct service_pods pods;
     const struct object *pod, *last = NULL;
-    enum err err;
 
     *out_set = (struct endpoint_set){.input = input, .tree = tree, .object = object};
-    err = object_doc_of(object, builtin_kind(KIND_SERVICE), 0, input->arena, &out_set->service);
-    if (err == ERR_OK) {
-        err = service_pods_init(&pods, input->view, object);
-    }
-    while (err == ERR_OK && (pod = service_pods_next(&pods)) != NULL) {
+    TRY(object_doc_of(object, builtin_kind(KIND_SERVICE), 0, input->arena, &out_set->service));
+    TRY(service_pods_init(&pods, input->view, object));
+    while ((pod = service_pods_next(&pods)) != NULL) {
         if (pod != last) {
-            err = consider(out_set, pod);
+            TRY(consider(out_set, pod));
         }
         last = pod;
     }
-    return err;
+    return ERR_OK;
 }
 
 struct doc endpoint_set_target(struct tree *tree, const struct endpoint *endpoint)

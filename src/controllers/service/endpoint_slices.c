@@ -8,6 +8,7 @@
  */
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/name_suffix.h"
@@ -172,10 +173,9 @@ static enum err read_slices(struct slices *slices)
     const struct endpoint_set *set = slices->set;
     const struct object *object;
     struct index_walk walk;
-    enum err err = ERR_OK;
 
     view_find_dependents(&walk, set->input->view, set->object);
-    while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
+    while ((object = index_walk_next(&walk)) != NULL) {
         struct object_key key = lookup_key(object);
         struct slice *slice;
         struct doc doc;
@@ -183,8 +183,8 @@ static enum err read_slices(struct slices *slices)
         if (!text_is(key.resource, "endpointslices") || !has_family(object, slices->family)) {
             continue;
         }
-        err = object_doc_of(object, builtin_kind(KIND_ENDPOINT_SLICE), 0, set->input->arena, &doc);
-        if (err != ERR_OK || !slice_labels_is_managed_by(&doc, SLICE_LABELS_CONTROLLER)) {
+        TRY(object_doc_of(object, builtin_kind(KIND_ENDPOINT_SLICE), 0, set->input->arena, &doc));
+        if (!slice_labels_is_managed_by(&doc, SLICE_LABELS_CONTROLLER)) {
             continue;
         }
         slice = add_slice(slices);
@@ -194,7 +194,7 @@ static enum err read_slices(struct slices *slices)
         slice->doc = doc;
         slice->group = group_of(set, GET(&doc, EndpointSlice.ports));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- New endpoints ----------------------------------------------------------------------------- */
@@ -359,14 +359,12 @@ static enum err decide(struct slices *slices)
     struct endpoint_set *set = slices->set;
     struct doc labels = slice_labels_make(set->tree, &set->service, SLICE_LABELS_CONTROLLER);
     uint32_t kept = 0;
-    enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < slices->count; i++) {
         kept += slices->items[i].endpoints.count > 0;
     }
-    for (uint32_t i = 0; err == ERR_OK && i < slices->count &&
-                         slices->reaction->decisions_count < REACTOR_DECISIONS_MAX - 1;
-         i++) {
+    for (uint32_t i = 0;
+         i < slices->count && slices->reaction->decisions_count < REACTOR_DECISIONS_MAX - 1; i++) {
         struct slice *slice = &slices->items[i];
         bool is_empty = slice->endpoints.count == 0;
 
@@ -375,15 +373,15 @@ static enum err decide(struct slices *slices)
         }
         /* Keep one empty slice if there is no other, to show that the Service was processed. */
         if (is_empty && kept > 0) {
-            err = reaction_decide(slices->reaction, DECISION_DELETE, kind, slice->doc);
+            TRY(reaction_decide(slices->reaction, DECISION_DELETE, kind, slice->doc));
             continue;
         }
         kept += is_empty;
-        err = reaction_decide(slices->reaction,
+        TRY(reaction_decide(slices->reaction,
             slice->doc.type == DOC_NULL ? DECISION_CREATE : DECISION_UPDATE, kind,
-            make_slice(slices, slice, &labels));
+            make_slice(slices, slice, &labels)));
     }
-    return err != ERR_OK ? err : set->tree->err;
+    return set->tree->err;
 }
 
 static enum err decide_family(struct endpoint_set *set, struct reaction *reaction, int family)
@@ -396,17 +394,13 @@ static enum err decide_family(struct endpoint_set *set, struct reaction *reactio
         .docs = arena_alloc_array(arena, (size_t)set->count + 1, sizeof(struct doc)),
         .names = places_make(set->tree, set->count)};
     uint64_t seed;
-    enum err err = ERR_OK;
 
     if (slices.is_placed == NULL || slices.docs == NULL) {
         return ERR_NO_MEMORY;
     }
     slices.is_shared = endpoint_topology_is_enabled(set->object);
     if (slices.is_shared) {
-        err = endpoint_topology_assign(set, family, &slices.shares);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(endpoint_topology_assign(set, family, &slices.shares));
     }
     memcpy(&seed, object_uid(set->object), sizeof seed);
     name_suffix_init(&slices.suffix, seed + (uint64_t)family);
@@ -417,18 +411,15 @@ static enum err decide_family(struct endpoint_set *set, struct reaction *reactio
             places_add(&slices.names, set->items[i].pod.key.name, i);
         }
     }
-    err = read_slices(&slices);
-    for (uint32_t i = 0; err == ERR_OK && i < slices.count; i++) {
+    TRY(read_slices(&slices));
+    for (uint32_t i = 0; i < slices.count; i++) {
         keep_endpoints(&slices, &slices.items[i]);
     }
-    for (uint32_t i = 0; err == ERR_OK && i < set->groups_count; i++) {
-        err = place_group(&slices, i);
+    for (uint32_t i = 0; i < set->groups_count; i++) {
+        TRY(place_group(&slices, i));
     }
-    if (err == ERR_OK && slices.count == 0 && add_slice(&slices) == NULL) {
-        err = ERR_NO_MEMORY;
-    }
-    if (err != ERR_OK) {
-        return err;
+    if (slices.count == 0 && add_slice(&slices) == NULL) {
+        return ERR_NO_MEMORY;
     }
     reuse(&slices);
     return decide(&slices);
@@ -438,30 +429,28 @@ static enum err decide_family(struct endpoint_set *set, struct reaction *reactio
 static enum err delete_family(struct endpoint_set *set, struct reaction *reaction, int family)
 {
     struct slices slices = {.set = set, .family = family};
-    enum err err = read_slices(&slices);
 
-    for (uint32_t i = 0;
-         err == ERR_OK && i < slices.count && reaction->decisions_count < REACTOR_DECISIONS_MAX - 1;
+    TRY(read_slices(&slices));
+    for (uint32_t i = 0; i < slices.count && reaction->decisions_count < REACTOR_DECISIONS_MAX - 1;
          i++) {
-        err = reaction_decide(
-            reaction, DECISION_DELETE, builtin_kind(KIND_ENDPOINT_SLICE), slices.items[i].doc);
+        TRY(reaction_decide(
+            reaction, DECISION_DELETE, builtin_kind(KIND_ENDPOINT_SLICE), slices.items[i].doc));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err endpoint_slices_decide(struct endpoint_set *set, struct reaction *reaction)
 {
     const struct doc *given = GET(&set->service, Service.spec.ipFamilies);
-    enum err err = ERR_OK;
 
-    for (int family = 0; family < 2 && err == ERR_OK; family++) {
+    for (int family = 0; family < 2; family++) {
         struct doc name = doc_text(families[family]);
 
         if (given == NULL ? family == 0 : tree_has(given, &name)) {
-            err = decide_family(set, reaction, family);
+            TRY(decide_family(set, reaction, family));
         } else {
-            err = delete_family(set, reaction, family);
+            TRY(delete_family(set, reaction, family));
         }
     }
-    return err;
+    return ERR_OK;
 }

@@ -7,6 +7,7 @@
 #include "base/doc_msgpack.h"
 #include "base/ip.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -69,13 +70,13 @@ static enum err release_address(const struct reactor_input *input, struct reacti
     const struct object *object;
     struct doc doc;
     bool is_stale = false;
-    enum err err = lookup_reconciled(input, &key, &doc, &object);
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &doc, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
-    err = service_alloc_is_stale(input->view, object, input->arena, &is_stale);
-    return err == ERR_OK && is_stale ? reaction_delete(out_reaction, KIND_IP_ADDRESS, doc) : err;
+    TRY(service_alloc_is_stale(input->view, object, input->arena, &is_stale));
+    return is_stale ? reaction_delete(out_reaction, KIND_IP_ADDRESS, doc) : ERR_OK;
 }
 
 const struct reactor service_ip_gc_reactor = {.name = "service-ip-repair-controller",
@@ -180,10 +181,11 @@ static enum err sync_range(const struct reactor_input *input, struct reaction *o
     struct doc range, updated;
     struct tree tree = {.arena = input->arena};
     bool is_terminating, is_held = true;
-    enum err err = lookup_reconciled(input, &key, &range, &object);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &range, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     is_terminating = HAS(&range, Object.metadata.deletionTimestamp);
     if (is_terminating) {
@@ -197,8 +199,9 @@ static enum err sync_range(const struct reactor_input *input, struct reaction *o
         SET_FIELD(
             &tree, &updated, ServiceCIDR.status, make_status(input, &tree, &range, is_terminating));
     }
-    if (err != ERR_OK || tree.err != ERR_OK || doc_is_equal(&range, &updated)) {
-        return err != ERR_OK ? err : tree.err;
+    TRY(err);
+    if (tree.err != ERR_OK || doc_is_equal(&range, &updated)) {
+        return tree.err;
     }
     return reaction_decide(out_reaction, DECISION_UPDATE, builtin_kind(KIND_SERVICE_CIDR), updated);
 }

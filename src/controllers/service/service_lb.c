@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -211,10 +212,10 @@ static enum err mark_endpoint_nodes(struct pass *pass, const struct object *slic
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = SLICE_MAX};
     struct doc doc;
-    enum err err = object_doc_of(slice, builtin_kind(KIND_ENDPOINT_SLICE), 0, &arena, &doc);
 
-    if (err != ERR_OK || TEXT_IS(&doc, EndpointSlice.addressType, "FQDN")) {
-        return err;
+    TRY(object_doc_of(slice, builtin_kind(KIND_ENDPOINT_SLICE), 0, &arena, &doc));
+    if (TEXT_IS(&doc, EndpointSlice.addressType, "FQDN")) {
+        return ERR_OK;
     }
     FOR_EACH (item, GET(&doc, EndpointSlice.endpoints)) {
         const struct doc *ready = GET(item, Endpoint.conditions.ready);
@@ -233,23 +234,22 @@ static enum err find_endpoint_nodes(struct pass *pass, const struct object *serv
     struct object_key key = lookup_key(service);
     const struct object *slice;
     struct index_walk walk;
-    enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < pass->nodes_count; i++) {
         pass->nodes[i].has_endpoint = false;
     }
     value_index_walk(
         &walk, pass->input->view, VALUE_INDEX_SLICES_BY_SERVICE, key.namespace, key.name);
-    while (err == ERR_OK && (slice = index_walk_next(&walk)) != NULL) {
+    while ((slice = index_walk_next(&walk)) != NULL) {
         struct bytes name;
 
         if (bytes_are_equal(lookup_key(slice).namespace, key.namespace) &&
             object_peek_label(slice, bytes_of_string(SLICE_LABELS_SERVICE), &name) &&
             bytes_are_equal(name, key.name)) {
-            err = mark_endpoint_nodes(pass, slice);
+            TRY(mark_endpoint_nodes(pass, slice));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* List the addresses of the families in `set`, for all ready nodes or only those with an
@@ -395,12 +395,8 @@ static bool is_marked(
 static enum err hold_unrecorded(struct pass *pass, const struct object *object)
 {
     struct doc service;
-    enum err err =
-        object_doc_of(object, builtin_kind(KIND_SERVICE), 0, pass->input->arena, &service);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, builtin_kind(KIND_SERVICE), 0, pass->input->arena, &service));
     if (condition_find(&service, MARK) != NULL
             ? condition_is_true(&service, MARK)
             : is_marked(pass, object, &service) &&
@@ -435,9 +431,8 @@ static void find_holders(struct pass *pass, const struct candidates *found, bool
 
 static enum err update(struct pass *pass, struct doc service, struct reaction *reaction)
 {
-    return pass->tree.err != ERR_OK
-               ? pass->tree.err
-               : reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_SERVICE), service);
+    TRY(pass->tree.err);
+    return reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_SERVICE), service);
 }
 
 /* Record an event about the condition that the next decision sets. */
@@ -478,7 +473,8 @@ static enum err withdraw(struct pass *pass, struct doc service, struct reaction 
     enum err err = set_ingress(pass, &service, NULL);
 
     status_condition_remove(&pass->tree, &service, PORT_LIST_CONDITION);
-    return err != ERR_OK ? err : update(pass, service, reaction);
+    TRY(err);
+    return update(pass, service, reaction);
 }
 
 /* Request the Service's ports. It gets addresses only if it has all of them, because agents before
@@ -492,15 +488,14 @@ static enum err assign(
         GET(condition_find(&service, PORT_LIST_CONDITION), Condition.message), &ports.message);
     unsigned set = read_set(&service);
     struct doc ingress = pass->everywhere[set];
-    enum err err = pass->tree.err;
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK && ports.is_true && is_local(object)) {
+    TRY(pass->tree.err);
+    if (ports.is_true && is_local(object)) {
         err = find_endpoint_nodes(pass, object);
         ingress = list_addresses(pass, set, true);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (!ports.is_true) {
         reaction->again_ms = pass->input->now_ms + RETRY_MS;
     }
@@ -515,7 +510,8 @@ static enum err assign(
     }
     err = set_ingress(pass, &service, ports.is_true ? &ingress : NULL);
     status_condition_set(pass->input, &pass->tree, &service, &ports);
-    return err != ERR_OK ? err : update(pass, service, reaction);
+    TRY(err);
+    return update(pass, service, reaction);
 }
 
 static enum err sync_service(
@@ -523,12 +519,8 @@ static enum err sync_service(
 {
     struct doc service;
     struct status_condition yielded;
-    enum err err =
-        object_doc_of(object, builtin_kind(KIND_SERVICE), 0, pass->input->arena, &service);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, builtin_kind(KIND_SERVICE), 0, pass->input->arena, &service));
     if (lb_handover_yields(&pass->tree, &service, pass->addon, &yielded)) {
         return yield(pass, object, service, &yielded, reaction);
     }
@@ -569,37 +561,29 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         .ports = &ports,
         .is_disabled = (view_config(input->view).disabled & CLUSTER_COMPONENT_SERVICELB) != 0};
     struct candidates found = {0};
-    enum err err;
 
     tree_init(&pass.tree, input->arena);
     out_reaction->is_separate = true;
-    err = find_services(&pass, &found);
-    if (err != ERR_OK || found.count == 0) {
-        return err;
+    TRY(find_services(&pass, &found));
+    if (found.count == 0) {
+        return ERR_OK;
     }
     pass.addon = lb_handover_find_addon(input->view);
-    err = find_nodes(&pass);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_nodes(&pass));
     for (unsigned set = 0; set < SETS; set++) {
         pass.everywhere[set] = list_addresses(&pass, set, false);
     }
-    err = service_lb_ports_init(&ports, input->view);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(service_lb_ports_init(&ports, input->view));
     find_holders(&pass, &found, true);
     find_holders(&pass, &found, false);
-    err = pass.tree.err;
+    TRY(pass.tree.err);
     /* These updates trigger another reconcile, which handles any remaining Services. */
-    for (uint32_t i = 0; i < found.count && err == ERR_OK &&
-                         out_reaction->decisions_count < REACTOR_DECISIONS_MAX &&
+    for (uint32_t i = 0; i < found.count && out_reaction->decisions_count < REACTOR_DECISIONS_MAX &&
                          pass.size <= REACTION_BATCH_SIZE_MAX;
          i++) {
-        err = serve(&pass, found.items[i], out_reaction);
+        TRY(serve(&pass, found.items[i], out_reaction));
     }
-    return err;
+    return ERR_OK;
 }
 
 const struct reactor service_lb_reactor = {

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup/lookup_view.h"
 #include "schema/field/field.h"
 #include "schema/network/system_ports.h"
@@ -175,11 +176,9 @@ enum err service_lb_ports_init(struct service_lb_ports *ports, const struct view
     const struct object_key key = object_key_of("", "endpoints", "default", "kubernetes");
     const struct object *servers = view_get(view, &key);
     struct doc endpoints = doc_null();
-    enum err err =
-        servers == NULL ? ERR_OK : pick_read(object_body(servers), fields, &arena, &endpoints);
 
-    if (err != ERR_OK) {
-        return err;
+    if (servers != NULL) {
+        TRY(pick_read(object_body(servers), fields, &arena, &endpoints));
     }
     *ports = (struct service_lb_ports){.view = view,
         .node_ports = view_config(view).node_ports,

@@ -96,21 +96,14 @@ static enum err delete_member(
 {
     struct statefulset_pvc claims = claims_of(pass, member->pod.facts.name);
     struct doc pod;
-    enum err err;
 
     if (member->pod.facts.is_deleted || pass->deleted == DELETE_MAX) {
         return ERR_OK;
     }
     pass->deleted++;
-    err = owned_pods_doc(&member->pod, pass->input->arena, &pod);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(owned_pods_doc(&member->pod, pass->input->arena, &pod));
     if (is_condemned) {
-        err = statefulset_pvc_set_owners(&claims, member->pod.object, true);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(statefulset_pvc_set_owners(&claims, member->pod.object, true));
     }
     record_event(pass, "SuccessfulDelete", "delete", member->pod.facts.name, bytes_of(NULL, 0));
     return reaction_delete(pass->reaction, KIND_POD, pod);
@@ -193,9 +186,10 @@ static enum err create_member(struct pass *pass, int64_t number)
         return ERR_OK;
     }
     pod = make_pod(pass, number, name);
-    err = pass->tree.err != ERR_OK ? pass->tree.err : pod_template_bound(pass->input, &pod, &bound);
-    if (err != ERR_OK || pass->created >= bound) {
-        return err; /* The next reconcile creates the rest. */
+    TRY(pass->tree.err);
+    TRY(pod_template_bound(pass->input, &pod, &bound));
+    if (pass->created >= bound) {
+        return ERR_OK; /* The next reconcile creates the rest. */
     }
     err = statefulset_pvc_make(&claims, &pod, &is_held);
     if (err != ERR_OK || is_held) {
@@ -281,9 +275,7 @@ static bool is_scale_down_blocked(const struct pass *pass, const struct stateful
 /* Delete the pods outside the desired ordinals, highest first. */
 static enum err shrink(struct pass *pass, bool *out_is_settled)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = pass->members.count; i > 0 && err == ERR_OK; i--) {
+    for (uint32_t i = pass->members.count; i > 0; i--) {
         const struct statefulset_member *member = &pass->members.items[i - 1];
 
         if (member->number >= pass->members.first && member->number < pass->members.end) {
@@ -293,12 +285,12 @@ static enum err shrink(struct pass *pass, bool *out_is_settled)
         if (is_scale_down_blocked(pass, member)) {
             return ERR_OK;
         }
-        err = delete_member(pass, member, true);
+        TRY(delete_member(pass, member, true));
         if (pass->members.is_ordered) {
-            return err;
+            return ERR_OK;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Resolve maxUnavailable to a number of pods, at least 1. */
@@ -330,7 +322,6 @@ static enum err roll(struct pass *pass)
     int64_t most = max_unavailable(pass);
     int64_t missing = members->end - members->first - members->unlisted.available;
     int64_t replacing = members->end - members->partition - members->unlisted.undisturbed;
-    enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < members->count; i++) {
         const struct statefulset_member *member = &members->items[i];
@@ -340,17 +331,17 @@ static enum err roll(struct pass *pass)
         replacing -= member->number >= members->partition && member->number < members->end &&
                      (member->is_available || is_outdated(member));
     }
-    for (uint32_t i = members->count; i > 0 && replacing < most && err == ERR_OK; i--) {
+    for (uint32_t i = members->count; i > 0 && replacing < most; i--) {
         const struct statefulset_member *member = &members->items[i - 1];
 
         if (member->number >= members->partition && member->number < members->end &&
             is_outdated(member) && (!member->is_available || missing < most)) {
             missing += member->is_available;
             replacing++;
-            err = delete_member(pass, member, false);
+            TRY(delete_member(pass, member, false));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Status ------------------------------------------------------------------------------------ */
@@ -517,11 +508,11 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         .input = input, .reaction = out_reaction, .kind = builtin_kind(KIND_STATEFUL_SET)};
     const struct object *object;
     struct object_key key;
-    enum err err = lookup_reconciled(input, &key, &pass.doc, &object);
 
+    TRY(lookup_reconciled(input, &key, &pass.doc, &object));
     tree_init(&pass.tree, input->arena);
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    if (object == NULL) {
+        return ERR_OK;
     }
     pass.name = key.name;
     pass.namespace = key.namespace;

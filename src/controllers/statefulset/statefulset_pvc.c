@@ -2,6 +2,7 @@
 #include "controllers/statefulset/statefulset_pvc.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -130,17 +131,14 @@ enum err statefulset_pvc_complete(const struct statefulset_pvc *claims, bool *ou
             record_created(claims, key.name);
         }
     }
-    return err != ERR_OK ? err : claims->tree->err;
+    TRY(err);
+    return claims->tree->err;
 }
 
 enum err statefulset_pvc_make(
     const struct statefulset_pvc *claims, struct doc *pod, bool *out_is_held)
 {
-    enum err err = statefulset_pvc_complete(claims, out_is_held);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(statefulset_pvc_complete(claims, out_is_held));
     if (tree_count(templates_of(claims)) > 0) {
         set_volumes(claims, pod);
     }
@@ -204,10 +202,10 @@ static enum err set_owner(const struct statefulset_pvc *claims, const struct obj
     struct claim_owners owners;
     const struct object *claim;
     struct doc doc;
-    enum err err = lookup_object(claims->input, key, &doc, &claim);
 
-    if (err != ERR_OK || claim == NULL) {
-        return err;
+    TRY(lookup_object(claims->input, key, &doc, &claim));
+    if (claim == NULL) {
+        return ERR_OK;
     }
     owners = read_owners(claims, &doc, pod);
     if (owners.has_other_controller && wanted != KIND_NONE) {
@@ -233,7 +231,6 @@ enum err statefulset_pvc_set_owners(
     const struct doc *templates = templates_of(claims);
     enum builtin wanted = KIND_NONE;
     struct doc reference;
-    enum err err;
 
     if (tree_count(templates) == 0) {
         return ERR_OK;
@@ -245,11 +242,14 @@ enum err statefulset_pvc_set_owners(
                    claims, FIELD(StatefulSetPersistentVolumeClaimRetentionPolicy.whenDeleted))) {
         wanted = KIND_STATEFUL_SET;
     }
-    err = object_doc_reference(pod, claims->tree->arena, &reference);
-    for (uint32_t i = 0; i < tree_count(templates) && err == ERR_OK; i++) {
+    TRY(object_doc_reference(pod, claims->tree->arena, &reference));
+    for (uint32_t i = 0; i < tree_count(templates); i++) {
         struct object_key key = key_of(claims, &templates->elements[i]);
 
-        err = key.name.size == 0 ? ERR_NO_MEMORY : set_owner(claims, &key, &reference, wanted);
+        if (key.name.size == 0) {
+            return ERR_NO_MEMORY;
+        }
+        TRY(set_owner(claims, &key, &reference, wanted));
     }
-    return err;
+    return ERR_OK;
 }

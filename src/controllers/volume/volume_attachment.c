@@ -14,6 +14,7 @@
 #include "base/auto.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/arena_array.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
@@ -282,29 +283,28 @@ static enum err read_claim(
     if (is_listed(pass, use.name)) {
         return ERR_OK;
     }
-    err = needs_attaching(pass, use.name, use.driver, &needs);
-    return err == ERR_OK && needs ? add_use(pass, &use) : err;
+    TRY(needs_attaching(pass, use.name, use.driver, &needs));
+    return needs ? add_use(pass, &use) : ERR_OK;
 }
 
 static enum err read_pods(struct pass *pass)
 {
     struct index_walk walk;
     const struct object *pod;
-    enum err err = ERR_OK;
 
     view_find(&walk, pass->input->view, INDEX_BY_NODE, pass->node);
-    while (err == ERR_OK && (pod = index_walk_next(&walk)) != NULL) {
+    while ((pod = index_walk_next(&walk)) != NULL) {
         struct volume_needs_names names;
 
         if (!volume_needs_may_have(pod) || lookup_is_finished(pod)) {
             continue;
         }
-        err = volume_needs_names(pod, pass->input->arena, &names);
-        for (uint32_t i = 0; err == ERR_OK && i < names.count; i++) {
-            err = read_claim(pass, pod, lookup_key(pod).namespace, names.items[i]);
+        TRY(volume_needs_names(pod, pass->input->arena, &names));
+        for (uint32_t i = 0; i < names.count; i++) {
+            TRY(read_claim(pass, pod, lookup_key(pod).namespace, names.items[i]));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Attaching --------------------------------------------------------------------------------- */
@@ -372,33 +372,23 @@ static enum err fence(struct pass *pass, const struct object *volume)
     const struct schema_kind *kind = builtin_kind(KIND_PERSISTENT_VOLUME);
     struct reaction *reaction = pass->reaction;
     struct doc doc;
-    enum err err = object_doc_of(volume, kind, 0, pass->input->arena, &doc);
 
-    if (err == ERR_OK) {
-        err = reaction_decide(reaction, DECISION_UPDATE, kind, doc);
-    }
-    if (err == ERR_OK) {
-        reaction->decisions[reaction->decisions_count - 1].is_fence = true;
-        reaction->decisions[reaction->decisions_count - 1].is_joined = true;
-    }
-    return err;
+    TRY(object_doc_of(volume, kind, 0, pass->input->arena, &doc));
+    TRY(reaction_decide(reaction, DECISION_UPDATE, kind, doc));
+    reaction->decisions[reaction->decisions_count - 1].is_fence = true;
+    reaction->decisions[reaction->decisions_count - 1].is_joined = true;
+    return ERR_OK;
 }
 
 static enum err report_multi_attach(struct pass *pass, const struct use *use)
 {
     const struct object *user = NULL;
     struct reactor_event event;
-    enum err err = init_pod_event(pass, use, &event);
 
+    TRY(init_pod_event(pass, use, &event));
     event.reason = "FailedAttachVolume";
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = volume_needs_find_user(
-        pass->input->view, use->namespace, use->claim, true, pass->input->arena, &user);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(volume_needs_find_user(
+        pass->input->view, use->namespace, use->claim, true, pass->input->arena, &user));
     if (user != NULL && user != use->pod) {
         reaction_note(pass->reaction, pass->input->arena, &event, true,
             "Multi-Attach error for volume \"%.*s\" Volume is already used by pod(s) %.*s",
@@ -417,7 +407,6 @@ static enum err attach(struct pass *pass, const struct use *use)
     struct tree *tree = &pass->tree;
     struct doc doc = doc_object(), spec = doc_object(), source = doc_object();
     const struct object *first = NULL;
-    enum err err;
 
     if (use->is_exclusive && is_attached_elsewhere(pass, use, &first)) {
         return report_multi_attach(pass, use);
@@ -425,9 +414,8 @@ static enum err attach(struct pass *pass, const struct use *use)
     if (pass->doc.type == DOC_NULL) {
         return ERR_OK;
     }
-    err = first == NULL ? ERR_OK : fence(pass, first);
-    if (err != ERR_OK) {
-        return err;
+    if (first != NULL) {
+        TRY(fence(pass, first));
     }
     SET_METADATA(tree, &doc, ObjectMeta.name, tree_copy_text(tree, bytes_of_string(use->name)));
     SET_FIELD(tree, &source, VolumeAttachmentSource.persistentVolumeName, doc_string(use->volume));
@@ -540,15 +528,11 @@ static enum err record_outcome(
     const struct doc *failure = GET(attachment, VolumeAttachment.status.attachError);
     bool is_attached = GET_BOOL(attachment, VolumeAttachment.status.attached);
     struct reactor_event event;
-    enum err err;
 
     if (is_attached ? !is_new : failure == NULL) {
         return ERR_OK;
     }
-    err = init_pod_event(pass, use, &event);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(init_pod_event(pass, use, &event));
     event.reason = is_attached ? "SuccessfulAttachVolume" : "FailedAttachVolume";
     if (is_attached) {
         reaction_note(pass->reaction, pass->input->arena, &event, false,
@@ -646,23 +630,26 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     struct index_walk walk;
     const struct object *object;
-    enum err err = lookup_reconciled(input, &key, &pass.doc, &object);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(lookup_reconciled(input, &key, &pass.doc, &object));
     tree_init(&pass.tree, input->arena);
     pass.node = key.name;
     out_reaction->is_separate = true;
     err = read_pods(&pass);
     view_find(&walk, input->view, INDEX_ATTACHED_TO, pass.node);
-    while (err == ERR_OK && (object = index_walk_next(&walk)) != NULL) {
-        err = is_managed(object) ? sync_attachment(&pass, object, &attached) : ERR_OK;
+    TRY(err);
+    while ((object = index_walk_next(&walk)) != NULL) {
+        if (is_managed(object)) {
+            TRY(sync_attachment(&pass, object, &attached));
+        }
     }
-    for (uint32_t i = 0; err == ERR_OK && i < pass.count; i++) {
-        err = pass.uses[i].is_served ? ERR_OK : attach(&pass, &pass.uses[i]);
+    for (uint32_t i = 0; i < pass.count; i++) {
+        if (!pass.uses[i].is_served) {
+            TRY(attach(&pass, &pass.uses[i]));
+        }
     }
-    return err == ERR_OK ? update_node(&pass, attached) : err;
+    return update_node(&pass, attached);
 }
 
 const struct reactor volume_attachment_reactor = {

@@ -2,6 +2,7 @@
 #include "controllers/volume/volume_binding.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/reaction.h"
@@ -77,12 +78,7 @@ static struct doc bound_status(struct tree *tree)
 static enum err decide_pair(struct tree *tree, struct reaction *reaction, enum decision_kind kind,
     struct doc volume, struct doc claim)
 {
-    enum err err =
-        reaction_write(reaction, tree, KIND_PERSISTENT_VOLUME, volume, kind == DECISION_CREATE);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(reaction_write(reaction, tree, KIND_PERSISTENT_VOLUME, volume, kind == DECISION_CREATE));
     reaction->decisions[reaction->decisions_count - 1].is_joined = true;
     return reaction_update(reaction, tree, KIND_PERSISTENT_VOLUME_CLAIM, claim);
 }
@@ -162,9 +158,9 @@ enum err volume_binding_provision(const struct reactor_input *input, struct reac
     SET_FIELD(&tree, &doc, Object.metadata, metadata);
     SET_FIELD(&tree, &doc, PersistentVolume.spec, spec);
     SET_FIELD(&tree, &doc, PersistentVolume.status, bound_status(&tree));
-    return tree.err != ERR_OK ? tree.err
-                              : decide_pair(&tree, reaction, DECISION_CREATE, doc,
-                                    bound_claim(&tree, claim, doc_bytes(&name), &spec, node));
+    TRY(tree.err);
+    return decide_pair(&tree, reaction, DECISION_CREATE, doc,
+        bound_claim(&tree, claim, doc_bytes(&name), &spec, node));
 }
 
 /* -- External provisioners --------------------------------------------------------------------- */

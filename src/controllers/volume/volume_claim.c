@@ -50,12 +50,12 @@ enum err volume_claim_read(const struct view *view, struct bytes namespace, stru
     struct arena *arena, struct volume_claim *out_claim)
 {
     const struct doc *selector, *class;
-    enum err err;
+    enum err err = ERR_OK;
 
     *out_claim = (struct volume_claim){.namespace = namespace, .name = name};
-    err = read_object(view, KIND_PERSISTENT_VOLUME_CLAIM, namespace, name, arena, &out_claim->doc);
-    if (err != ERR_OK || out_claim->doc.type == DOC_NULL) {
-        return err;
+    TRY(read_object(view, KIND_PERSISTENT_VOLUME_CLAIM, namespace, name, arena, &out_claim->doc));
+    if (out_claim->doc.type == DOC_NULL) {
+        return ERR_OK;
     }
     out_claim->spec = GET(&out_claim->doc, PersistentVolumeClaim.spec);
     out_claim->uid = GET_TEXT(&out_claim->doc, PersistentVolumeClaim.metadata.uid);
@@ -74,9 +74,8 @@ enum err volume_claim_read(const struct view *view, struct bytes namespace, stru
     out_claim->is_late =
         TEXT_IS(&out_claim->of_class, StorageClass.volumeBindingMode, "WaitForFirstConsumer");
     selector = GET(out_claim->spec, PersistentVolumeClaimSpec.selector);
-    return err != ERR_OK || selector == NULL
-               ? err
-               : label_selector_read(selector, arena, &out_claim->asked);
+    TRY(err);
+    return selector == NULL ? ERR_OK : label_selector_read(selector, arena, &out_claim->asked);
 }
 
 bool volume_claim_is_local(const struct volume_claim *claim)
@@ -179,7 +178,8 @@ enum err volume_claim_node_affinity(
         SET_FIELD(&tree, &affinity, Affinity.nodeAffinity, of_node);
         SET_FIELD(&tree, &spec, PodSpec.affinity, affinity);
     }
-    return tree.err == ERR_OK ? node_match_read(out_reach, &spec, arena) : tree.err;
+    TRY(tree.err);
+    return node_match_read(out_reach, &spec, arena);
 }
 
 bool volume_claim_allows(const struct volume_claim *claim, const struct doc *labels)

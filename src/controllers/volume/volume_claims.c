@@ -10,6 +10,7 @@
 #include "base/auto.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/pod_shutdown.h"
 #include "controllers/common/reaction_write.h"
@@ -172,11 +173,11 @@ static enum err remove_finalizer(struct pass *pass)
     const struct object_key key =
         lookup_key_in(KIND_PERSISTENT_VOLUME_CLAIM, pass->claim.namespace, pass->claim.name);
     const struct object *pod;
-    enum err err = volume_needs_find_protector(
-        pass->input->view, view_get(pass->input->view, &key), pass->input->arena, &pod);
 
-    if (err != ERR_OK || pod != NULL) {
-        return err;
+    TRY(volume_needs_find_protector(
+        pass->input->view, view_get(pass->input->view, &key), pass->input->arena, &pod));
+    if (pod != NULL) {
+        return ERR_OK;
     }
     if (!object_edit_has_finalizer(&doc, ADMISSION_VOLUME_CLAIM_FINALIZER)) {
         return tree->err;
@@ -211,8 +212,8 @@ static enum err grow(struct pass *pass, const struct doc *volume)
     SET_SPEC(tree, &of_volume, PersistentVolumeSpec.capacity, capacity);
     SET_STATUS(tree, &doc, PersistentVolumeClaimStatus.capacity, capacity);
     record_text(pass, "FileSystemResizeSuccessful", false, "the local volume was expanded");
-    err = reaction_update(pass->reaction, tree, KIND_PERSISTENT_VOLUME, of_volume);
-    return err == ERR_OK ? update(pass, doc) : err;
+    TRY(reaction_update(pass->reaction, tree, KIND_PERSISTENT_VOLUME, of_volume));
+    return update(pass, doc);
 }
 
 /* Whether the volume lacks a claimRef although a claim is still bound to it (volume_phase.c). */
@@ -246,11 +247,8 @@ static enum err sync_bound(struct pass *pass)
     bool is_bound = pass->claim.phase == VOLUME_CLAIM_BOUND;
     const struct doc *holder;
     struct doc volume;
-    enum err err = volume_claim_volume(input->view, pass->claim.volume, input->arena, &volume);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(volume_claim_volume(input->view, pass->claim.volume, input->arena, &volume));
     if (volume.type == DOC_NULL) {
         return set_lost(pass, "ClaimLost",
             "Bound claim has lost its PersistentVolume. Data on the volume is lost!");
@@ -297,10 +295,10 @@ static enum err bind_named(struct pass *pass)
     const struct doc *holder;
     const char *mismatch;
     struct doc volume;
-    enum err err = volume_claim_volume(pass->input->view, pass->claim.volume, arena, &volume);
 
-    if (err != ERR_OK || volume.type == DOC_NULL) {
-        return err; /* The volume may be created later. */
+    TRY(volume_claim_volume(pass->input->view, pass->claim.volume, arena, &volume));
+    if (volume.type == DOC_NULL) {
+        return ERR_OK; /* The volume may be created later. */
     }
     holder = GET(&volume, PersistentVolume.spec.claimRef);
     mismatch = holder != NULL ? NULL : volume_claim_mismatch(&pass->claim, &volume);
@@ -375,10 +373,10 @@ static enum err wait_for_pod(struct pass *pass)
         return err;
     }
     key.name = node.name = object_peek_text(pod, "spec", "nodeName");
-    err = lookup_object(pass->input, &key, &doc, &object);
+    TRY(lookup_object(pass->input, &key, &doc, &object));
     node.labels = GET(&doc, Object.metadata.labels);
-    return err != ERR_OK || object == NULL
-               ? err
+    return object == NULL
+               ? ERR_OK
                : volume_needs_settle(pass->input, pass->reaction, pod, &node, &is_waiting);
 }
 
@@ -387,23 +385,19 @@ static enum err find_volume(struct pass *pass)
     struct volume_claim_offer *offers;
     uint32_t count;
     bool is_done = false;
-    enum err err = ERR_OK;
 
     if (!pass->claim.has_class) {
-        err = assign_default_class(pass, &is_done);
+        TRY(assign_default_class(pass, &is_done));
     }
-    if (err != ERR_OK || is_done) {
-        return err;
+    if (is_done) {
+        return ERR_OK;
     }
     if (pass->claim.volume.size > 0) {
         return bind_named(pass);
     }
-    err = volume_claim_offers(pass->input->view, &pass->claim,
+    TRY(volume_claim_offers(pass->input->view, &pass->claim,
         (struct volume_claim_filter){.is_meant = pass->claim.is_late}, pass->input->arena, &offers,
-        &count);
-    if (err != ERR_OK) {
-        return err;
-    }
+        &count));
     if (count > 0) {
         return volume_binding_bind(pass->input, pass->reaction, &pass->claim, &offers[0].volume);
     }
@@ -414,14 +408,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 {
     struct pass pass = {.input = input, .reaction = out_reaction};
     struct object_key key;
-    enum err err = object_key_decode(input->key, &key);
 
+    TRY(object_key_decode(input->key, &key));
     tree_init(&pass.tree, input->arena);
-    if (err == ERR_OK) {
-        err = volume_claim_read(input->view, key.namespace, key.name, input->arena, &pass.claim);
-    }
-    if (err != ERR_OK || pass.claim.phase == VOLUME_CLAIM_MISSING) {
-        return err;
+    TRY(volume_claim_read(input->view, key.namespace, key.name, input->arena, &pass.claim));
+    if (pass.claim.phase == VOLUME_CLAIM_MISSING) {
+        return ERR_OK;
     }
     return pass.claim.is_going                     ? remove_finalizer(&pass)
            : pass.claim.phase == VOLUME_CLAIM_OPEN ? find_volume(&pass)

@@ -4,6 +4,7 @@
  * for each, which is deleted with its pod.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -57,15 +58,15 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     const struct doc *volumes;
     struct doc pod;
-    enum err err = lookup_reconciled(input, &key, &pod, &object);
 
-    if (err != ERR_OK || object == NULL || HAS(&pod, Pod.metadata.deletionTimestamp)) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &pod, &object));
+    if (object == NULL || HAS(&pod, Pod.metadata.deletionTimestamp)) {
+        return ERR_OK;
     }
     event.about = pod;
     volumes = GET(&pod, Pod.spec.volumes);
     at_claim.namespace = key.namespace;
-    for (uint32_t i = 0; i < tree_count(volumes) && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < tree_count(volumes); i++) {
         const struct doc *template =
             GET(&volumes->elements[i], Volume.ephemeral.volumeClaimTemplate);
         const struct object *claim;
@@ -77,7 +78,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
             TEXT_OF(GET_TEXT(&volumes->elements[i], Volume.name)));
         claim = view_get(input->view, &at_claim);
         if (claim == NULL) {
-            err = make_claim(input, out_reaction, &pod, template, at_claim.name);
+            TRY(make_claim(input, out_reaction, &pod, template, at_claim.name));
         } else if (!lookup_is_controlled_by(claim, object)) {
             reaction_note(out_reaction, input->arena, &event, true,
                 "PVC %.*s/%.*s was not created for pod %.*s/%.*s (pod is not owner)",
@@ -85,7 +86,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
                 TEXT_OF(key.name));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 const struct reactor volume_ephemeral_reactor = {

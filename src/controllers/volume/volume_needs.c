@@ -104,20 +104,20 @@ static enum err read_capacities(
     struct view_list list;
     const struct object *object;
     uint32_t capacity = 0;
-    enum err err = reports_capacity(
-        view, GET_TEXT(&need->claim.of_class, StorageClass.provisioner), arena, &need->has_rooms);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK || !need->has_rooms) {
-        return err;
+    TRY(reports_capacity(
+        view, GET_TEXT(&need->claim.of_class, StorageClass.provisioner), arena, &need->has_rooms));
+    if (!need->has_rooms) {
+        return ERR_OK;
     }
     lookup_list_all(&list, view, KIND_CSI_STORAGE_CAPACITY);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct label_selector *rooms;
         struct doc room;
 
-        err = pick_read(object_body(object), fields, arena, &room);
-        if (err != ERR_OK ||
-            !bytes_are_equal(
+        TRY(pick_read(object_body(object), fields, arena, &room));
+        if (!bytes_are_equal(
                 GET_TEXT(&room, CSIStorageCapacity.storageClassName), need->claim.class) ||
             !has_size(&room, &need->claim.size)) {
             continue;
@@ -199,11 +199,8 @@ static enum err read_bound(const struct view *view, struct arena *arena, struct 
     struct volume_needs *needs)
 {
     struct doc volume;
-    enum err err = volume_claim_volume(view, need->claim.volume, arena, &volume);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(volume_claim_volume(view, need->claim.volume, arena, &volume));
     if (volume.type == DOC_NULL) {
         return refuse(needs,
             bytes_of_string(
@@ -218,13 +215,12 @@ static enum err read_user(const struct view *view, struct arena *arena, struct v
     const struct volume_claim *claim)
 {
     const struct object *user = NULL;
-    enum err err =
-        volume_claim_is_single_pod(claim)
-            ? volume_needs_find_user(view, claim->namespace, claim->name, true, arena, &user)
-            : ERR_OK;
 
-    return err != ERR_OK || user == NULL
-               ? err
+    if (volume_claim_is_single_pod(claim)) {
+        TRY(volume_needs_find_user(view, claim->namespace, claim->name, true, arena, &user));
+    }
+    return user == NULL
+               ? ERR_OK
                : refuse(needs,
                      bytes_of_string("node has pod using PersistentVolumeClaim with the same name "
                                      "and ReadWriteOncePod access mode"));
@@ -234,17 +230,10 @@ static enum err read_claim(const struct view *view, struct bytes namespace, stru
     struct arena *arena, struct volume_needs *needs)
 {
     struct volume_need *need = &needs->items[needs->count++];
-    enum err err;
 
     *need = (struct volume_need){0};
-    err = volume_claim_read(view, namespace, name, arena, &need->claim);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_user(view, arena, needs, &need->claim);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(volume_claim_read(view, namespace, name, arena, &need->claim));
+    TRY(read_user(view, arena, needs, &need->claim));
     if (need->claim.is_going) {
         return refuse_claim(needs, arena, name, "is being deleted");
     }
@@ -392,9 +381,7 @@ static enum err read_needs(const struct view *view, const struct object *pod,
     enum err err = volume_needs_names(pod, arena, &names);
 
     *out_needs = (struct volume_needs){.node = node};
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (names.count > VOLUME_NEEDS_MAX) {
         return refuse(out_needs,
             text_format(arena, "pod has more than %d PersistentVolumeClaims", VOLUME_NEEDS_MAX));
@@ -403,10 +390,10 @@ static enum err read_needs(const struct view *view, const struct object *pod,
     if (out_needs->items == NULL) {
         return arena_refusal(arena, names.count * sizeof *out_needs->items);
     }
-    for (uint32_t i = 0; i < names.count && err == ERR_OK; i++) {
-        err = read_claim(view, key.namespace, names.items[i], arena, out_needs);
+    for (uint32_t i = 0; i < names.count; i++) {
+        TRY(read_claim(view, key.namespace, names.items[i], arena, out_needs));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err volume_needs_read(const struct view *view, const struct object *pod, struct arena *arena,
@@ -554,17 +541,13 @@ static bool needs_external_provisioner(
 static enum err settle_one(const struct reactor_input *input, struct reaction *reaction,
     const struct volume_need *need, const struct volume_claim_offer *offer, struct bytes node)
 {
-    enum err err;
-
     if (need->claim.phase == VOLUME_CLAIM_BOUND) {
         return ERR_OK;
     }
-    err = offer != NULL ? volume_binding_bind(input, reaction, &need->claim, &offer->volume)
-                        : volume_binding_provision(input, reaction, &need->claim, node);
-    if (err == ERR_OK) {
-        reaction->decisions[reaction->decisions_count - 1].is_joined = true;
-    }
-    return err;
+    TRY(offer != NULL ? volume_binding_bind(input, reaction, &need->claim, &offer->volume)
+                      : volume_binding_provision(input, reaction, &need->claim, node));
+    reaction->decisions[reaction->decisions_count - 1].is_joined = true;
+    return ERR_OK;
 }
 
 /* Whether an earlier pod of this pass has taken one of the claims or the last matching volume. */
@@ -609,18 +592,16 @@ static enum err settle_all(const struct reactor_input *input, struct reaction *r
     const struct volume_needs *needs, const struct assignment *assignment, struct bytes node,
     bool is_waiting)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; i < needs->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < needs->count; i++) {
         const struct volume_need *need = &needs->items[i];
 
         if (!is_waiting) {
-            err = settle_one(input, reaction, need, assignment->of[i], node);
+            TRY(settle_one(input, reaction, need, assignment->of[i], node));
         } else if (needs_external_provisioner(need, assignment->of[i])) {
-            err = volume_binding_request(input, reaction, &need->claim, node);
+            TRY(volume_binding_request(input, reaction, &need->claim, node));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err volume_needs_settle(const struct reactor_input *input, struct reaction *reaction,
@@ -632,13 +613,15 @@ enum err volume_needs_settle(const struct reactor_input *input, struct reaction 
     enum err err = read_needs(input->view, pod, node, input->arena, &needs);
 
     *out_is_waiting = err != ERR_OK || is_too_late(&needs, node, &assignment);
-    for (uint32_t i = 0; err == ERR_OK && !*out_is_waiting && i < needs.count; i++) {
+    TRY(err);
+    for (uint32_t i = 0; !*out_is_waiting && i < needs.count; i++) {
         if (volume_claim_is_single_pod(&needs.items[i].claim)) {
-            err = find_new_user(input, reaction, &needs.items[i].claim, out_is_waiting);
+            TRY(find_new_user(input, reaction, &needs.items[i].claim, out_is_waiting));
         }
     }
-    if (err != ERR_OK || *out_is_waiting) {
-        return err; /* If an earlier pod took the claim or volume, that write triggers a retry. */
+    if (*out_is_waiting) {
+        return ERR_OK; /* If an earlier pod took the claim or volume, that write triggers a retry.
+                        */
     }
     for (uint32_t i = 0; i < needs.count; i++) {
         *out_is_waiting =

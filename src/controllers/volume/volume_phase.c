@@ -8,6 +8,7 @@
  * trash retention goes to the trash instead (volume_trash.h).
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -101,7 +102,6 @@ static enum err find_phase(struct pass *pass, const char **out_phase)
 {
     const struct doc *holder = GET(&pass->volume, PersistentVolume.spec.claimRef);
     struct volume_claim claim;
-    enum err err;
 
     *out_phase = "Available";
     if (holder == NULL && TEXT_IS(&pass->volume, PersistentVolume.status.phase, "Bound") &&
@@ -111,11 +111,8 @@ static enum err find_phase(struct pass *pass, const char **out_phase)
     if (GET_TEXT(holder, ObjectReference.uid).size == 0) {
         return ERR_OK; /* A claimRef without a UID only reserves the volume; it is not bound. */
     }
-    err = volume_claim_read(pass->input->view, GET_TEXT(holder, ObjectReference.namespace),
-        GET_TEXT(holder, ObjectReference.name), pass->input->arena, &claim);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(volume_claim_read(pass->input->view, GET_TEXT(holder, ObjectReference.namespace),
+        GET_TEXT(holder, ObjectReference.name), pass->input->arena, &claim));
     if (claim.phase == VOLUME_CLAIM_MISSING ||
         !bytes_are_equal(claim.uid, GET_TEXT(holder, ObjectReference.uid))) {
         *out_phase = "Released";
@@ -233,22 +230,17 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const char *phase = NULL;
     int64_t retention_s = 0;
     struct doc doc;
-    enum err err = lookup_reconciled(input, &key, &pass.volume, &object);
 
+    TRY(lookup_reconciled(input, &key, &pass.volume, &object));
     tree_init(&pass.tree, input->arena);
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    if (object == NULL) {
+        return ERR_OK;
     }
     if (text_is(key.resource, "volumeattributesclasses")) {
         return sync_class(&pass, key.name);
     }
-    err = find_phase(&pass, &phase);
-    if (err == ERR_OK) {
-        err = find_retention(&pass, &retention_s);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_phase(&pass, &phase));
+    TRY(find_retention(&pass, &retention_s));
     if (text_is(bytes_of_string(phase), "Released") && retention_s > 0) {
         return volume_trash_add(
             input, out_reaction, &pass.volume, local_node_of(&pass.volume), retention_s);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -52,7 +53,6 @@ enum err volume_trash_add(const struct reactor_input *input, struct reaction *re
 {
     struct tree tree = {.arena = input->arena};
     struct doc trashed = doc_object(), spec = doc_object();
-    enum err err;
 
     SET_METADATA(
         &tree, &trashed, ObjectMeta.name, doc_string(GET_TEXT(volume, Object.metadata.name)));
@@ -65,10 +65,7 @@ enum err volume_trash_add(const struct reactor_input *input, struct reaction *re
     SET_OPTIONAL(&tree, &spec, TrashedVolumeSpec.volume, GET(volume, PersistentVolume.spec));
     SET_FIELD(&tree, &trashed, TrashedVolume.spec, spec);
     set_remaining(&tree, &trashed, retention_s, input->now_ms);
-    err = reaction_create(reaction, &tree, KIND_TRASHED_VOLUME, trashed);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(reaction_create(reaction, &tree, KIND_TRASHED_VOLUME, trashed));
     return reaction_update(
         reaction, &tree, KIND_PERSISTENT_VOLUME, deleted_volume(input, &tree, volume));
 }
@@ -223,11 +220,11 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object, *volume;
     struct object_key key;
     struct doc trashed;
-    enum err err = lookup_reconciled(input, &key, &trashed, &object);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK || object == NULL ||
-        !object_edit_has_finalizer(&trashed, VOLUME_TRASH_FINALIZER)) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &trashed, &object));
+    if (object == NULL || !object_edit_has_finalizer(&trashed, VOLUME_TRASH_FINALIZER)) {
+        return ERR_OK;
     }
     key = lookup_cluster_key(KIND_PERSISTENT_VOLUME, key.name);
     volume = view_get(input->view, &key);
@@ -247,7 +244,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
             out_reaction, &tree, KIND_PERSISTENT_VOLUME, volume_to_erase(&tree, &trashed));
     }
     object_edit_remove_finalizer(&tree, &trashed, VOLUME_TRASH_FINALIZER);
-    return err != ERR_OK ? err : reaction_update(out_reaction, &tree, KIND_TRASHED_VOLUME, trashed);
+    TRY(err);
+    return reaction_update(out_reaction, &tree, KIND_TRASHED_VOLUME, trashed);
 }
 
 const struct reactor volume_trash_reactor = {.name = "volume-trash-controller",

@@ -6,6 +6,7 @@
  * (src/api/admission/eviction.h), so every evicted pod is counted.
  */
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/cache/key_cache.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
@@ -188,7 +189,6 @@ static enum err count_owner(struct tally *tally, const struct object *pod)
     struct object_owner owner;
     struct object_key key;
     struct doc doc;
-    enum err err;
 
     if (!object_peek_controller(pod, &owner)) {
         tally->has_unmanaged = true;
@@ -214,11 +214,11 @@ static enum err count_owner(struct tally *tally, const struct object *pod)
         tally->owner_replicas += object_peek_int(scaled, "spec", "replicas");
         return ERR_OK;
     }
-    err = lookup_object(tally->input, &key, &doc, &scaled);
-    if (err == ERR_OK && scaled != NULL) {
+    TRY(lookup_object(tally->input, &key, &doc, &scaled));
+    if (scaled != NULL) {
         tally->owner_replicas += scale_desired(kind, &doc);
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Return the pod with this name if the budget selects it, or NULL. */
@@ -248,11 +248,11 @@ static enum err count_owners(struct tally *tally)
 
     while (is_found && !tally->has_too_many_owners) {
         const struct object *pod = find_selected(tally, entry.name);
-        enum err err = pod == NULL ? ERR_CORRUPT : count_owner(tally, pod);
 
-        if (err != ERR_OK) {
-            return err;
+        if (pod == NULL) {
+            return ERR_CORRUPT;
         }
+        TRY(count_owner(tally, pod));
         is_found = key_cache_next_group(tally->cache, SELECTED, &entry.group, &entry);
     }
     return ERR_OK;
@@ -433,26 +433,20 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct tally tally = {.input = input, .disrupted = doc_object()};
     const struct object *object;
     struct object_key key;
-    enum err err = lookup_reconciled(input, &key, &tally.doc, &object);
 
+    TRY(lookup_reconciled(input, &key, &tally.doc, &object));
     tree_init(&tally.tree, input->arena);
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    if (object == NULL) {
+        return ERR_OK;
     }
     tally.namespace = key.namespace;
-    err = label_selector_read(
-        GET(&tally.doc, PodDisruptionBudget.spec.selector), input->arena, &tally.selector);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(label_selector_read(
+        GET(&tally.doc, PodDisruptionBudget.spec.selector), input->arena, &tally.selector));
     tally.cache = key_cache_open(input);
     if (tally.cache == NULL) {
         return ERR_NO_MEMORY;
     }
-    err = key_cache_close(input, tally.cache, count_pods(&tally));
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(key_cache_close(input, tally.cache, count_pods(&tally)));
     return write_status(&tally, out_reaction);
 }
 

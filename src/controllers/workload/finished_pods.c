@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -63,23 +64,19 @@ static enum err remove_finished(const struct reactor_input *input, struct finish
     uint32_t count, struct reaction *reaction)
 {
     uint32_t excess = count > FINISHED_MAX ? count - FINISHED_MAX : 0;
-    enum err err = ERR_OK;
 
     qsort(pods, excess > 0 ? count : 0, sizeof *pods, by_age);
-    for (uint32_t i = 0; i < excess && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < excess; i++) {
         struct doc doc;
 
         if (i == REMOVED_MAX) {
             reaction->again_ms = input->now_ms + 1;
             break;
         }
-        err = object_doc_reference(pods[i].pod, input->arena, &doc);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = reaction_force_delete_pod(reaction, doc);
+        TRY(object_doc_reference(pods[i].pod, input->arena, &doc));
+        TRY(reaction_force_delete_pod(reaction, doc));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The time of the last scan of all pods. Scans are expensive, so they are rate-limited. */

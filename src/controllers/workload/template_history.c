@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/claims.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
@@ -59,15 +60,11 @@ enum err template_history_claim(struct owned_pods *out_pods, struct owned_pods_q
     struct tree *tree, struct reaction *reaction)
 {
     struct label_selector selector;
-    enum err err =
-        label_selector_read(GET(owner.owner, Workload.spec.selector), tree->arena, &selector);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(label_selector_read(GET(owner.owner, Workload.spec.selector), tree->arena, &selector));
     owner.selector = &selector;
-    err = owned_pods_find(out_pods, &owner, tree, reaction);
-    return err == ERR_OK ? adopt_revisions(&owner, tree, reaction) : err;
+    TRY(owned_pods_find(out_pods, &owner, tree, reaction));
+    return adopt_revisions(&owner, tree, reaction);
 }
 
 const struct doc *template_history_template(const struct template_revision *revision)
@@ -243,11 +240,14 @@ static enum err create(struct template_history *history, const struct schema_kin
     struct object_key key = lookup_key(object);
     struct bytes owner_name = key.name;
     uint8_t *hash = arena_alloc_text(arena, TEMPLATE_HASH_SIZE);
-    enum err err = hash == NULL ? ERR_NO_MEMORY : ERR_OK;
+    enum err err;
 
+    if (hash == NULL) {
+        return ERR_NO_MEMORY;
+    }
     key.group = bytes_of_string("apps");
     key.resource = bytes_of_string("controllerrevisions");
-    while (err == ERR_OK) {
+    for (;;) {
         err = template_hash(GET(owner, Workload.spec.template), history->collisions, arena, hash);
         key.name = text_format(
             arena, "%.*s-%.*s", TEXT_OF(owner_name), TEMPLATE_HASH_SIZE, (const char *)hash);
@@ -256,8 +256,9 @@ static enum err create(struct template_history *history, const struct schema_kin
         }
         history->collisions++;
     }
-    if (err != ERR_OK || key.name.size == 0) {
-        return err != ERR_OK ? err : ERR_NO_MEMORY;
+    TRY(err);
+    if (key.name.size == 0) {
+        return ERR_NO_MEMORY;
     }
     history->present.doc =
         make_revision(history, kind, owner, key.name, bytes_of(hash, TEMPLATE_HASH_SIZE));
@@ -270,15 +271,11 @@ enum err template_history_sync(struct template_history *history, const struct sc
     const struct doc *owner, const struct object *object)
 {
     struct template_revision *revision;
-    enum err err = collect(history, object);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(collect(history, object));
     revision = find(history, GET(owner, Workload.spec.template));
-    if (history->tree->err != ERR_OK) {
-        return history->tree->err;
-    }
+    TRY(history->tree->err);
     if (revision == NULL) {
         return create(history, kind, owner, object);
     }
@@ -298,19 +295,18 @@ enum err template_history_clean(struct template_history *history, int64_t limit,
     bool (*is_needed)(void *data, const struct template_revision *revision), void *data)
 {
     int64_t surplus = limit < 0 ? INT32_MIN : -limit; /* A negative limit keeps them all. */
-    enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < history->count; i++) {
         surplus += !bytes_are_equal(history->items[i].name, history->present.name) &&
                    !is_needed(data, &history->items[i]);
     }
-    for (uint32_t i = 0; i < history->count && surplus > 0 && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < history->count && surplus > 0; i++) {
         if (!bytes_are_equal(history->items[i].name, history->present.name) &&
             !is_needed(data, &history->items[i])) {
-            err =
-                reaction_delete(history->reaction, KIND_CONTROLLER_REVISION, history->items[i].doc);
+            TRY(reaction_delete(
+                history->reaction, KIND_CONTROLLER_REVISION, history->items[i].doc));
             surplus--;
         }
     }
-    return err;
+    return ERR_OK;
 }
