@@ -9,6 +9,7 @@
 #include "base/once.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "crd/crd_fields.h"
 #include "crd/crd_schema.h"
 #include "schema/builtin.h"
@@ -372,9 +373,7 @@ static enum err compile_definition(struct compiler *compiler, const struct doc *
 
     custom.versions = crd->kinds = crd_fields_allocate(&compiler->tree, count, sizeof *crd->kinds);
     crd->versions = crd_fields_allocate(&compiler->tree, count, sizeof *crd->versions);
-    if (compiler->tree.err != ERR_OK) {
-        return compiler->tree.err;
-    }
+    TRY(compiler->tree.err);
     for (uint32_t i = 0; i < count; i++) {
         if (GET_BOOL(&versions->elements[i], CustomResourceDefinitionVersion.storage)) {
             custom.storage = &crd->kinds[i];
@@ -386,7 +385,8 @@ static enum err compile_definition(struct compiler *compiler, const struct doc *
     for (uint32_t i = 0; compiler->tree.err == ERR_OK && i < count; i++) {
         compile_version(compiler, &versions->elements[i], &common, &custom);
     }
-    return compiler->tree.err != ERR_OK ? compiler->tree.err : compiler->scratch.err;
+    TRY(compiler->tree.err);
+    return compiler->scratch.err;
 }
 
 enum err crd_compile(struct bytes definition, struct crd **out_crd, struct error *error)
@@ -396,10 +396,7 @@ enum err crd_compile(struct bytes definition, struct crd **out_crd, struct error
     struct doc doc;
     enum err err;
 
-    err = doc_msgpack_decode(definition, &scratch, &doc, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_msgpack_decode(definition, &scratch, &doc, error));
     compiler.spec = GET(&doc, CustomResourceDefinition.spec);
     compiler.crd = calloc(1, sizeof *compiler.crd);
     CHECK(compiler.crd != NULL);

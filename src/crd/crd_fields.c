@@ -17,7 +17,9 @@ static const char *const resource_names[] = {"apiVersion", "kind", "metadata", N
 
 static void fail(struct tree *tree, enum err err)
 {
-    tree->err = tree->err == ERR_OK ? err : tree->err;
+    if (tree->err == ERR_OK) {
+        tree->err = err;
+    }
 }
 
 void *crd_fields_allocate(struct tree *tree, size_t count, size_t size)

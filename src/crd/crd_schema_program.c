@@ -3,6 +3,7 @@
 #include "crd/crd_schema_impl.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { VARIABLE_OLD_SELF = 1 };
@@ -34,7 +35,6 @@ enum err crd_schema_compile_rule(const struct crd_node *node, const struct doc *
             GET_BOOL(source, ValidationRule.optionalOldSelf) ? &rule->optional : &node->cel}};
     const struct cel_environment environment = {.variables = variables, .count = 2, .meter = meter};
     struct bytes message = GET_TEXT(source, ValidationRule.messageExpression);
-    enum err err;
 
     *rule = (struct crd_rule){
         .optional = {.kind = CEL_OPTIONAL, .element = &node->cel, .size_max = node->cel.size_max}};
@@ -42,11 +42,8 @@ enum err crd_schema_compile_rule(const struct crd_node *node, const struct doc *
         return error_set(error, ERR_INVALID,
             "compilation failed: rules need a schema with a type, also for its items or values");
     }
-    err = compile(
-        &environment, GET_TEXT(source, ValidationRule.rule), CEL_BOOL, &rule->program, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(compile(
+        &environment, GET_TEXT(source, ValidationRule.rule), CEL_BOOL, &rule->program, error));
     rule->is_transition = cel_program_uses(rule->program, VARIABLE_OLD_SELF);
     return message.size == 0 ? ERR_OK
                              : compile(&environment, message, CEL_STRING, &rule->message, error);
