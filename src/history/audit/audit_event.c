@@ -9,6 +9,7 @@
 #include "base/doc_msgpack.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/controller_user.h"
 #include "history/audit/audit_event_impl.h"
 #include "history/replay/authors/impersonation.h"
@@ -133,7 +134,8 @@ static enum err write_changes(struct audit_source *source)
     read_origin(source, source->entry->remains != NULL ? source->entry->remains : &body);
     details = decode_map(source, source->origin.user);
     read_users(source, &details);
-    return source->tree.err == ERR_OK ? audit_event_write_changes(source) : source->tree.err;
+    TRY(source->tree.err);
+    return audit_event_write_changes(source);
 }
 
 /* Only the header remains of an erased access record: who made a request, and when. */
@@ -171,14 +173,13 @@ static enum err write_purge(struct audit_source *source)
 {
     const struct audit_entry *entry = source->entry;
     struct purge purge;
-    enum err err = ERR_OK;
 
     if (purge_decode(unsalted_body(entry->stored), entry->header->kind == COMMAND_REDACTION,
             &purge) != ERR_OK) {
         return ERR_OK; /* A malformed purge erased nothing. */
     }
     read_users(source, NULL);
-    for (uint32_t i = 0; err == ERR_OK && i < purge.count; i++) {
+    for (uint32_t i = 0; i < purge.count; i++) {
         struct audit_draft draft = {.position = i,
             .is_name_in_uri = true,
             .name = text_format(source->tree.arena, "%" PRIu64, purge.indices[i]),
@@ -189,10 +190,10 @@ static enum err write_purge(struct audit_source *source)
                 .resource = bytes_of_string("logentries")}};
 
         if (audit_draft_select(source, &draft)) {
-            err = audit_draft_write(source, &draft);
+            TRY(audit_draft_write(source, &draft));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err audit_event_write(
@@ -239,7 +240,8 @@ enum err audit_event_write_gap(uint64_t first, uint64_t last, uint64_t now_ms, s
     tree_set(&tree, &event, "requestReceivedTimestamp", audit_draft_time(&tree, now_ms));
     tree_set(&tree, &event, "stageTimestamp", audit_draft_time(&tree, now_ms));
     tree_set(&tree, &event, "annotations", annotations);
-    return tree.err == ERR_OK ? audit_draft_append(&event, out) : tree.err;
+    TRY(tree.err);
+    return audit_draft_append(&event, out);
 }
 
 enum err audit_event_truncate(struct bytes line, struct buffer *out)
@@ -248,11 +250,8 @@ enum err audit_event_truncate(struct bytes line, struct buffer *out)
     struct doc event, *annotations;
     struct tree tree;
     bool has_request, has_response;
-    enum err err = doc_json_decode(line, &arena, &event, NULL);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_json_decode(line, &arena, &event, NULL));
     tree_init(&tree, &arena);
     event = tree_shallow(&tree, &event);
     has_request = doc_object_remove(&event, bytes_of_string("requestObject"));
@@ -264,7 +263,8 @@ enum err audit_event_truncate(struct bytes line, struct buffer *out)
     if (annotations != NULL) {
         tree_set(&tree, annotations, AUDIT_TRUNCATED, doc_text("true"));
     }
-    return tree.err == ERR_OK ? audit_draft_append(&event, out) : tree.err;
+    TRY(tree.err);
+    return audit_draft_append(&event, out);
 }
 
 enum err audit_event_substitute(struct bytes line, struct buffer *out)
@@ -274,11 +274,8 @@ enum err audit_event_substitute(struct bytes line, struct buffer *out)
     AUTO(arena_deinit) struct arena arena = {.size_max = AUDIT_ARENA_MAX};
     struct doc event, substitute = doc_object(), annotations = doc_object();
     struct tree tree;
-    enum err err = doc_json_decode(line, &arena, &event, NULL);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_json_decode(line, &arena, &event, NULL));
     tree_init(&tree, &arena);
     for (size_t i = 0; i < sizeof kept / sizeof kept[0]; i++) {
         tree_set_some(&tree, &substitute, kept[i], tree_text(&event, kept[i]));
@@ -287,5 +284,6 @@ enum err audit_event_substitute(struct bytes line, struct buffer *out)
     tree_set(&tree, &substitute, "user", doc_object());
     tree_set(&tree, &annotations, "reckon.dev/refused-by-sink", doc_text("true"));
     tree_set(&tree, &substitute, "annotations", annotations);
-    return tree.err == ERR_OK ? audit_draft_append(&substitute, out) : tree.err;
+    TRY(tree.err);
+    return audit_draft_append(&substitute, out);
 }

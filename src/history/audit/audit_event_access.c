@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "state/registry/type_registry.h"
 
 enum { QUERY_MAX = 4 * ENTRY_BODY_MAX, NUMBER_SIZE = 24 };
@@ -14,9 +15,7 @@ enum { QUERY_MAX = 4 * ENTRY_BODY_MAX, NUMBER_SIZE = 24 };
 /* Percent-encode `value` as HTML forms and Go's clients do. */
 static enum err append_escaped(struct bytes value, struct buffer *query)
 {
-    enum err err = ERR_OK;
-
-    for (size_t i = 0; err == ERR_OK && i < value.size; i++) {
+    for (size_t i = 0; i < value.size; i++) {
         uint8_t byte = value.base[i];
         char text[4] = {(char)(byte == ' ' ? '+' : byte)};
 
@@ -24,16 +23,15 @@ static enum err append_escaped(struct bytes value, struct buffer *query)
             !(byte >= '0' && byte <= '9') && (byte == 0 || strchr(" -_.~", byte) == NULL)) {
             (void)snprintf(text, sizeof text, "%%%02X", byte);
         }
-        err = buffer_append(query, text, strlen(text));
+        TRY(buffer_append(query, text, strlen(text)));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err append_parameter(struct bytes name, const struct doc *value, struct buffer *query)
 {
     char number[NUMBER_SIZE];
     struct bytes text = bytes_of_string("true");
-    enum err err;
 
     if (value->type == DOC_STRING) {
         text = doc_bytes(value);
@@ -47,27 +45,25 @@ static enum err append_parameter(struct bytes name, const struct doc *value, str
         append_escaped(name, query) != ERR_OK) {
         return ERR_NO_MEMORY;
     }
-    err = buffer_append(query, "=", 1);
-    return err == ERR_OK ? append_escaped(text, query) : err;
+    TRY(buffer_append(query, "=", 1));
+    return append_escaped(text, query);
 }
 
 /* Write the query string of an exec, attach or port-forward request. */
 static enum err write_query(const struct doc *options, struct buffer *query)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; err == ERR_OK && options->type == DOC_OBJECT && i < options->count; i++) {
+    for (uint32_t i = 0; options->type == DOC_OBJECT && i < options->count; i++) {
         const struct doc *value = &options->members[i].value;
         struct bytes name = doc_key(&options->members[i]);
 
         if (value->type != DOC_ARRAY) {
-            err = append_parameter(name, value, query);
+            TRY(append_parameter(name, value, query));
         }
-        for (uint32_t k = 0; err == ERR_OK && value->type == DOC_ARRAY && k < value->count; k++) {
-            err = append_parameter(name, &value->elements[k], query);
+        for (uint32_t k = 0; value->type == DOC_ARRAY && k < value->count; k++) {
+            TRY(append_parameter(name, &value->elements[k], query));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static struct bytes version_of(const struct view *view, const struct audit_request *request)
@@ -142,11 +138,7 @@ enum err audit_event_write_access(struct audit_source *source, const struct doc 
         return ERR_OK;
     }
     if (options != NULL) {
-        enum err err = write_query(options, &query);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(write_query(options, &query));
         draft.query = buffer_bytes(&query);
     }
     if (draft.request.resource.size == 0 && draft.uri.size == 0) {

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/field/field.h"
 #include "state/level.h"
@@ -246,7 +247,6 @@ static enum err derive_request(struct tree *tree, const struct change *change,
     static const char *const assigned[] = {
         "uid", "resourceVersion", "generation", "creationTimestamp", "managedFields", NULL};
     struct doc before, after = without_metadata(tree, object, assigned);
-    enum err err;
 
     if (text_begins(draft->request.verb, "delete")) {
         return ERR_OK;
@@ -255,11 +255,8 @@ static enum err derive_request(struct tree *tree, const struct change *change,
         draft->request_object = after;
         return ERR_OK;
     }
-    err = object_doc_of(
-        change->before, kind, OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, tree->arena, &before);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(
+        change->before, kind, OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, tree->arena, &before));
     before = without_metadata(tree, &before, assigned);
     if (tree->err == ERR_OK) {
         draft->request_object = merge_patch(tree, &before, &after);
@@ -282,15 +279,10 @@ static enum err add_objects(struct tree *tree, const struct change *change,
 {
     static const char *const managed[] = {"managedFields", NULL};
     struct doc object;
-    enum err err = object_doc_of(change->after != NULL ? change->after : change->before, kind,
-        OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, tree->arena, &object);
 
-    if (err == ERR_OK) {
-        err = derive_request(tree, change, kind, &object, draft);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(change->after != NULL ? change->after : change->before, kind,
+        OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, tree->arena, &object));
+    TRY(derive_request(tree, change, kind, &object, draft));
     if (draft->verdict.level == AUDIT_REQUEST_RESPONSE) {
         draft->response_object =
             HAS(&draft->status, Status.details)   ? typed_status(tree, &draft->status)
@@ -385,7 +377,6 @@ static enum err write_draft(struct audit_source *source, const struct change *ch
 {
     const struct schema_kind *kind = registry_kind_of(source->entry->view, key);
     struct tree *tree = &source->tree;
-    enum err err = ERR_OK;
 
     if (draft.version.size == 0) {
         draft.version = bytes_of_string(kind != NULL ? kind->version : "v1");
@@ -405,10 +396,10 @@ static enum err write_draft(struct audit_source *source, const struct change *ch
         if (is_truncated) {
             tree_set(tree, &draft.annotations, AUDIT_TRUNCATED, doc_text("true"));
         } else {
-            err = add_objects(tree, change, kind, &draft);
+            TRY(add_objects(tree, change, kind, &draft));
         }
     }
-    return err == ERR_OK ? audit_draft_write(source, &draft) : err;
+    return audit_draft_write(source, &draft);
 }
 
 static bool is_bookkeeping(const struct object_key *key)
@@ -457,11 +448,10 @@ enum err audit_event_write_changes(struct audit_source *source)
 {
     const struct change_list *changes = source->entry->changes;
     const struct target target = find_target(source);
-    enum err err = ERR_OK;
 
     CHECK(changes->count > 0);
-    for (uint32_t i = 0; err == ERR_OK && i < changes->count; i++) {
-        err = write_change(source, &target, &changes->items[i]);
+    for (uint32_t i = 0; i < changes->count; i++) {
+        TRY(write_change(source, &target, &changes->items[i]));
     }
-    return err;
+    return ERR_OK;
 }

@@ -9,6 +9,7 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/field/field.h"
 
@@ -208,5 +209,6 @@ enum err audit_draft_write(struct audit_source *source, struct audit_draft *draf
     CHECK(draft->verdict.level != AUDIT_NONE);
     annotate_entry(source, draft);
     event = compose_event(source, draft);
-    return source->tree.err == ERR_OK ? audit_draft_append(&event, source->out) : source->tree.err;
+    TRY(source->tree.err);
+    return audit_draft_append(&event, source->out);
 }

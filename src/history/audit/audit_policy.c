@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/config/config_shape.h"
 #include "schema/field/field.h"
 
@@ -42,9 +43,8 @@ static bool has_word(const struct doc *list, const char *word)
 static enum err check_map(
     const struct doc *map, const struct config_key *keys, const char *nested, struct error *error)
 {
-    enum err err = config_shape_check(map, keys, AUDIT_POLICY_LIST_MAX, error);
-
-    for (const struct config_key *key = keys; err == ERR_OK && key->name != NULL; key++) {
+    TRY(config_shape_check(map, keys, AUDIT_POLICY_LIST_MAX, error));
+    for (const struct config_key *key = keys; key->name != NULL; key++) {
         const struct doc *list = doc_get(map, bytes_of_string(key->name));
 
         if (key->type != DOC_ARRAY || strcmp(key->name, nested) == 0) {
@@ -56,7 +56,7 @@ static enum err check_map(
             }
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err check_stages(const struct doc *list, struct error *error)
@@ -90,11 +90,8 @@ static enum err check_resources(const struct doc *item, struct error *error)
 {
     static const struct config_key keys[] = {
         {"group", DOC_STRING}, {"resources", DOC_ARRAY}, {"resourceNames", DOC_ARRAY}, {0}};
-    enum err err = check_map(item, keys, "", error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_map(item, keys, "", error));
     if (!is_group_name(GET_TEXT(item, AuditResources.group))) {
         return error_set(error, ERR_INVALID, "group: expected an API group without a version");
     }
@@ -137,11 +134,9 @@ static enum err check_rule(const struct doc *rule, struct error *error)
         {"namespaces", DOC_ARRAY}, {"nonResourceURLs", DOC_ARRAY}, {"omitStages", DOC_ARRAY},
         {"omitManagedFields", DOC_BOOL}, {0}};
     const struct doc *resources = GET_LIST(rule, AuditRule.resources);
-    enum err err = check_map(rule, keys, "resources", error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_map(rule, keys, "resources", error));
     if (find_word(levels, GET_TEXT(rule, AuditRule.level)) < 0) {
         return error_set(
             error, ERR_INVALID, "level: expected None, Metadata, Request or RequestResponse");
@@ -153,8 +148,8 @@ static enum err check_rule(const struct doc *rule, struct error *error)
             return err;
         }
     }
-    err = check_stages(GET_LIST(rule, AuditRule.omitStages), error);
-    return err == ERR_OK ? check_urls(rule, error) : err;
+    TRY(check_stages(GET_LIST(rule, AuditRule.omitStages), error));
+    return check_urls(rule, error);
 }
 
 static enum err check_policy(const struct doc *policy, struct error *error)
@@ -169,10 +164,7 @@ static enum err check_policy(const struct doc *policy, struct error *error)
         !TEXT_IS(policy, AuditPolicy.kind, "Policy")) {
         return error_set(error, ERR_INVALID, "expected apiVersion audit.k8s.io/v1 and kind Policy");
     }
-    err = check_map(policy, keys, "rules", error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_map(policy, keys, "rules", error));
     if (tree_count(rules) == 0) {
         return error_set(error, ERR_INVALID, "rules: at least one rule is required");
     }
@@ -190,15 +182,9 @@ enum err audit_policy_decode(
     struct bytes text, struct arena *arena, struct audit_policy *out_policy, struct error *error)
 {
     struct doc doc;
-    enum err err = doc_yaml_decode(text, arena, &doc, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_policy(&doc, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_yaml_decode(text, arena, &doc, error));
+    TRY(check_policy(&doc, error));
     out_policy->doc = doc;
     return ERR_OK;
 }

@@ -2,6 +2,7 @@
 #include "history/audit/audit_reader.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/entries/redacted.h"
 
 struct pass {
@@ -31,11 +32,11 @@ static enum err write_events(
         .view = view,
         .remains = stored->is_purged ? &remains : NULL,
         .may_be_uncommitted = reader->uncommitted != 0 && stored->index >= reader->uncommitted};
-    enum err err = stored->is_purged && command_body_is(header->kind)
-                       ? redacted_open(&pass->redacted, pass->log, stored, header->kind, &remains)
-                       : ERR_OK;
 
-    return err == ERR_OK ? audit_event_write(reader->policy, &entry, &pass->batch->lines) : err;
+    if (stored->is_purged && command_body_is(header->kind)) {
+        TRY(redacted_open(&pass->redacted, pass->log, stored, header->kind, &remains));
+    }
+    return audit_event_write(reader->policy, &entry, &pass->batch->lines);
 }
 
 static enum err on_entry_read(void *data, const struct archive_entry *entry)
@@ -43,10 +44,11 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
     struct pass *pass = data;
     struct audit_batch *batch = pass->batch;
     struct replay_step step;
-    enum err err = replay_apply(pass->reader->replay, pass->log, entry, &pass->changes, &step);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK || entry->index <= pass->after) {
-        return err;
+    TRY(replay_apply(pass->reader->replay, pass->log, entry, &pass->changes, &step));
+    if (entry->index <= pass->after) {
+        return ERR_OK;
     }
     batch->last = entry->index;
     if (entry->entry.type == ENTRY_COMMAND) {

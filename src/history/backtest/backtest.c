@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/entries/command_body.h"
 #include "history/replay/entries/redacted.h"
 #include "history/replay/replay.h"
@@ -80,19 +81,21 @@ static enum err try_policy(
     struct run_state *state, struct admission_chain *chain, const struct backtest_item *policy)
 {
     struct bytes name = GET_TEXT(&policy->doc, Object.metadata.name);
-    enum err err = ERR_OK;
+    enum err err;
 
-    for (uint32_t i = 0; i < state->input.count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < state->input.count; i++) {
         const struct backtest_item *item = &state->input.items[i];
 
         if (item->binding != NULL &&
             bytes_are_equal(
                 GET_TEXT(&item->doc, ValidatingAdmissionPolicyBinding.spec.policyName), name)) {
             err = admission_policy_validate_with(chain, policy->policy, item->binding);
-            err = err == ERR_FORBIDDEN ? ERR_OK : err;
+            if (err != ERR_FORBIDDEN) {
+                TRY(err);
+            }
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err try_policies(struct run_state *state, struct writing *writing)
@@ -125,9 +128,8 @@ static enum err try_policies(struct run_state *state, struct writing *writing)
 static enum err read_as(const struct schema_kind *kind, const struct doc *stored,
     struct arena *arena, struct issues *unknown, struct doc *out_doc, struct error *error)
 {
-    enum err err = schema_decode(kind->object, stored, arena, out_doc, unknown, error);
-
-    return err == ERR_OK ? schema_default(kind->object, out_doc, arena) : err;
+    TRY(schema_decode(kind->object, stored, arena, out_doc, unknown, error));
+    return schema_default(kind->object, out_doc, arena);
 }
 
 static void report_pruned(struct run_state *state, const struct issues *unknown)
@@ -173,11 +175,9 @@ static enum err try_crd(struct run_state *state, const struct crd *crd)
     if (issues.err != ERR_OK || issues.count == 0) {
         return issues.err;
     }
-    err = issues_status(&issues, kind, request->request.name, arena, &status);
-    if (err == ERR_OK) {
-        report(state, REFUSED, GET_TEXT(&status, Status.message));
-    }
-    return err;
+    TRY(issues_status(&issues, kind, request->request.name, arena, &status));
+    report(state, REFUSED, GET_TEXT(&status, Status.message));
+    return ERR_OK;
 }
 
 /* -- The log ----------------------------------------------------------------------------------- */
@@ -209,23 +209,21 @@ static enum err evaluate_request(struct run_state *state, struct view *before)
         .decrypter = state->history_query->decrypter,
         .report = &annotations};
     struct writing writing;
-    enum err err = open_object(state, request->change->before, &request->old);
 
-    err = err == ERR_OK ? open_object(state, request->change->after, &request->object) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_object(state, request->change->before, &request->old));
+    TRY(open_object(state, request->change->after, &request->object));
     source.caller.on_warning = on_warning;
     writing_init(&writing, &source);
     backtest_request_rebuild(request, &writing);
     state->checked++;
-    err = try_policies(state, &writing);
-    for (uint32_t i = 0; i < state->input.count && err == ERR_OK; i++) {
+    TRY(try_policies(state, &writing));
+    for (uint32_t i = 0; i < state->input.count; i++) {
         if (state->input.items[i].crd != NULL) {
-            err = try_crd(state, state->input.items[i].crd);
+            TRY(try_crd(state, state->input.items[i].crd));
         }
     }
-    return err != ERR_OK ? err : writing.tree.err != ERR_OK ? writing.tree.err : state->tree.err;
+    TRY(writing.tree.err);
+    return state->tree.err;
 }
 
 static bool is_selected(
@@ -275,7 +273,8 @@ static enum err on_change(
     state->request = &request;
     err = evaluate_request(state, before);
     state->request = NULL;
-    return err == ERR_OK && state->cost > BACKTEST_COST_MAX ? ERR_QUOTA : err;
+    TRY(err);
+    return state->cost > BACKTEST_COST_MAX ? ERR_QUOTA : ERR_OK;
 }
 
 static bool read_origin(const struct command_body *body, struct origin *out_origin)
@@ -313,10 +312,10 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     }
     command_body_open_entry(&body, step.header.kind, entry);
     change.origin = read_origin(&body, &origin) ? &origin : NULL;
-    for (uint32_t i = first; i < state->changes.count && err == ERR_OK; i++) {
-        err = on_change(state, before, change, i);
+    for (uint32_t i = first; i < state->changes.count; i++) {
+        TRY(on_change(state, before, change, i));
     }
-    return err;
+    return ERR_OK;
 }
 
 static struct doc summarize(struct run_state *state)
@@ -338,11 +337,8 @@ static struct doc summarize(struct run_state *state)
 static enum err replay_log(struct run_state *state)
 {
     const struct past_log *log = state->history_query->log;
-    enum err err = replay_begin(log, state->backtest->from.index, &state->replay);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(replay_begin(log, state->backtest->from.index, &state->replay));
     return past_log_read(log, replay_index(state->replay) + 1, on_entry, state);
 }
 
@@ -366,9 +362,7 @@ enum err backtest_run(const struct history_query *history_query, const struct ba
             "the expressions have reached the cost limit of a backtest, %llu: test a shorter time",
             (unsigned long long)BACKTEST_COST_MAX);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     *out_result = summarize(&state);
     return state.tree.err;
 }

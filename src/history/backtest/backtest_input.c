@@ -5,6 +5,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "crd/crd_validate.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -22,7 +23,6 @@ static enum err check(struct backtest_item *item, struct arena *arena, struct er
 {
     struct issues issues;
     struct doc status;
-    enum err err;
 
     issues_init(&issues, arena);
     schema_validate(item->kind, &item->doc, NULL, &issues);
@@ -34,10 +34,8 @@ static enum err check(struct backtest_item *item, struct arena *arena, struct er
     if (issues.err != ERR_OK || issues.count == 0) {
         return issues.err;
     }
-    err = issues_status(&issues, item->kind, name_of(&item->doc), arena, &status);
-    return err != ERR_OK
-               ? err
-               : error_set(error, ERR_INVALID, "%.*s", TEXT_OF(GET_TEXT(&status, Status.message)));
+    TRY(issues_status(&issues, item->kind, name_of(&item->doc), arena, &status));
+    return error_set(error, ERR_INVALID, "%.*s", TEXT_OF(GET_TEXT(&status, Status.message)));
 }
 
 static enum err compile_crd(struct backtest_item *item, struct arena *arena, struct error *error)
@@ -45,13 +43,13 @@ static enum err compile_crd(struct backtest_item *item, struct arena *arena, str
     AUTO(buffer_deinit) struct buffer packed = {.size_max = DOC_SIZE_MAX};
     struct doc status = doc_object();
     struct tree tree = {.arena = arena};
-    enum err err;
 
     tree_fill(
         &tree, &status, "acceptedNames", GET(&item->doc, CustomResourceDefinition.spec.names));
     SET_FIELD(&tree, &item->doc, CustomResourceDefinition.status, status);
-    err = tree.err == ERR_OK ? doc_msgpack_encode(&item->doc, DOC_WALK_AS_IS, &packed) : tree.err;
-    return err == ERR_OK ? crd_compile(buffer_bytes(&packed), &item->crd, error) : err;
+    TRY(tree.err);
+    TRY(doc_msgpack_encode(&item->doc, DOC_WALK_AS_IS, &packed));
+    return crd_compile(buffer_bytes(&packed), &item->crd, error);
 }
 
 /* Convert a parameter into a stored object, so that it can be added to historical states. */
@@ -61,18 +59,14 @@ static enum err store_parameter(
     static const uint8_t uid[OBJECT_UID_SIZE];
     struct object_key_bytes key;
     struct writing writing;
-    enum err err;
 
     if (item->kind->is_namespaced && !HAS(&item->doc, Object.metadata.namespace)) {
         return error_set(error, ERR_INVALID, "the parameter %s \"%.*s\" needs metadata.namespace",
             item->kind->kind, TEXT_OF(name_of(&item->doc)));
     }
     writing_init(&writing, &(struct writing_source){.view = types, .arena = arena});
-    err = writing_put(&writing, item->kind, NULL, uid, &item->doc);
-    err = err == ERR_OK ? object_key_encode(&writing.operations[0].key, &key) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(writing_put(&writing, item->kind, NULL, uid, &item->doc));
+    TRY(object_key_encode(&writing.operations[0].key, &key));
     item->parameter = object_create(&(struct object_parts){.key = object_key_bytes_of(&key),
         .uid = uid,
         .created_revision = 1,
@@ -98,7 +92,9 @@ static enum err read_item(struct backtest_item *item, const struct doc *object,
             TEXT_OF(kind), TEXT_OF(version));
     }
     err = schema_decode(item->kind->object, object, arena, &item->doc, NULL, error);
-    err = err == ERR_OK ? schema_default(item->kind->object, &item->doc, arena) : err;
+    if (err == ERR_OK) {
+        err = schema_default(item->kind->object, &item->doc, arena);
+    }
     if (err == ERR_OK) {
         (void)doc_object_remove(&item->doc, bytes_of_string("kind"));
         (void)doc_object_remove(&item->doc, bytes_of_string("apiVersion"));
@@ -154,36 +150,34 @@ static enum err add_binding(struct backtest_input *input, struct bytes policy, s
         tree_strings(&tree, actions));
     SET_FIELD(&tree, &item->doc, ValidatingAdmissionPolicyBinding.metadata, metadata);
     SET_FIELD(&tree, &item->doc, ValidatingAdmissionPolicyBinding.spec, spec);
-    return tree.err == ERR_OK ? admission_policy_create(&item->doc, &item->binding) : tree.err;
+    TRY(tree.err);
+    return admission_policy_create(&item->doc, &item->binding);
 }
 
 static enum err pair(struct backtest_input *input, struct arena *arena, struct error *error)
 {
     bool has_rule = false;
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < input->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < input->count; i++) {
         const struct backtest_item *item = &input->items[i];
 
         has_rule = has_rule || item->policy != NULL || item->crd != NULL;
         if (item->policy != NULL && find_partner(input, item) == NULL) {
-            err = add_binding(input, name_of(&item->doc), arena);
+            TRY(add_binding(input, name_of(&item->doc), arena));
         } else if (item->binding != NULL && find_partner(input, item) == NULL) {
-            err = error_set(error, ERR_INVALID, "the policy of the binding \"%.*s\" is missing",
+            return error_set(error, ERR_INVALID, "the policy of the binding \"%.*s\" is missing",
                 TEXT_OF(name_of(&item->doc)));
         }
     }
-    return err != ERR_OK || has_rule
-               ? err
-               : error_set(error, ERR_INVALID,
-                     "expected a ValidatingAdmissionPolicy or a CustomResourceDefinition");
+    return has_rule ? ERR_OK
+                    : error_set(error, ERR_INVALID,
+                          "expected a ValidatingAdmissionPolicy or a CustomResourceDefinition");
 }
 
 enum err backtest_input_read(struct backtest_input *input, const struct doc *objects,
     const struct view *types, struct arena *arena, struct error *error)
 {
     uint32_t count = objects != NULL && objects->type == DOC_ARRAY ? objects->count : 0;
-    enum err err = ERR_OK;
 
     if (count > BACKTEST_OBJECTS_MAX) {
         return error_set(
@@ -193,11 +187,11 @@ enum err backtest_input_read(struct backtest_input *input, const struct doc *obj
     if (input->items == NULL) {
         return ERR_NO_MEMORY;
     }
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         input->items[input->count++] = (struct backtest_item){0};
-        err = read_item(&input->items[i], &objects->elements[i], types, arena, error);
+        TRY(read_item(&input->items[i], &objects->elements[i], types, arena, error));
     }
-    return err == ERR_OK ? pair(input, arena, error) : err;
+    return pair(input, arena, error);
 }
 
 void backtest_input_deinit(struct backtest_input *input)

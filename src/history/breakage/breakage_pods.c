@@ -214,8 +214,10 @@ static struct doc check_admission(
     source.caller.is_dry_run = source.caller.is_recorded = true;
     writing_init(&writing, &source);
     pod = make_pod(&writing.tree, workload);
-    err = writing.tree.err != ERR_OK ? writing.tree.err
-                                     : writing_create(&writing, builtin_kind(KIND_POD), &pod);
+    err = writing.tree.err;
+    if (err == ERR_OK) {
+        err = writing_create(&writing, builtin_kind(KIND_POD), &pod);
+    }
     if (err == ERR_FORBIDDEN && writing.failure.by.is_quota) {
         incidents_seek(
             &cursor, view_map(state->view), KIND_RESOURCE_QUOTA, workload->pod.namespace->name);

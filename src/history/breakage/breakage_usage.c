@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/index/log_filter.h"
 #include "state/origin.h"
 
@@ -69,13 +70,12 @@ static enum err on_match(void *data, const struct log_filter_match *match)
 {
     struct breakage_usage *usage = data;
     struct origin origin;
-    enum err err = ERR_OK;
 
     if (match->origin.size == 0 || origin_decode(match->origin, &origin) != ERR_OK ||
         !origin.has_request || origin.request.verb.size == 0) {
         return ERR_OK;
     }
-    for (uint32_t i = 0; i < match->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < match->count; i++) {
         const struct breakage_use use = {origin.request.verb, origin.request.subresource,
             match->operations[i].operation.key, match->header->time_ms};
         /* Admission writes these in the user's entry. */
@@ -85,10 +85,10 @@ static enum err on_match(void *data, const struct log_filter_match *match)
                 text_is(use.key.resource, "ipaddresses") || text_is(use.key.group, "reckon.dev"));
 
         if (match->operations[i].revision > usage->after && !is_side_effect) {
-            err = breakage_usage_add(usage, &use);
+            TRY(breakage_usage_add(usage, &use));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err breakage_usage_read(struct breakage_usage *usage, const struct past_log *log)
@@ -102,21 +102,19 @@ enum err breakage_usage_read(struct breakage_usage *usage, const struct past_log
     struct log_filter filter = {
         .log = &cached, .entry_outcome = &outcome, .scope = &everything, .who = &who};
     uint64_t base = 0, last = 0;
-    enum err err = replay_find_base(&cached, &base);
 
-    if (err == ERR_OK) {
-        err = past_log_last(&cached, &last);
-    }
-    for (int i = 0; i < BLOCKS_MAX && err == ERR_OK && last > base; i++) {
+    TRY(replay_find_base(&cached, &base));
+    TRY(past_log_last(&cached, &last));
+    for (int i = 0; i < BLOCKS_MAX && last > base; i++) {
         uint64_t before;
 
-        err = log_filter_last(&filter, base + 1, last, &last);
-        if (err != ERR_OK || last <= base) {
+        TRY(log_filter_last(&filter, base + 1, last, &last));
+        if (last <= base) {
             break;
         }
         before = (last - 1) / LOG_INDEX_BLOCK * LOG_INDEX_BLOCK;
-        err = log_filter_read(&filter, (before > base ? before : base) + 1, last, on_match, usage);
+        TRY(log_filter_read(&filter, (before > base ? before : base) + 1, last, on_match, usage));
         last = before;
     }
-    return err;
+    return ERR_OK;
 }

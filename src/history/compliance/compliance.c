@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/history/history_field.h"
 
 /* Resolve a time or revision; an empty text means now. For a time, the result has the requested
@@ -11,10 +12,10 @@ static enum err locate(
     const struct past_log *log, struct bytes text, uint64_t now_ms, struct past_point *out_point)
 {
     struct when when = {.time_ms = UINT64_MAX};
-    enum err err = text.size > 0 ? when_parse(text, now_ms, &when) : ERR_OK;
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
+    if (text.size > 0) {
+        TRY(when_parse(text, now_ms, &when));
     }
     err = past_find(log, &when, out_point);
     if (when.revision == 0) {
@@ -66,9 +67,9 @@ static enum err check_name(const struct compliance *compliance, const char *type
                 .revision = key.namespace.size > 0 ? compliance->from.revision : INT64_MAX})) {
         return ERR_OK;
     }
-    err = past_state(compliance->query->log, &compliance->to, &scope, &view);
-    if (err != ERR_OK || view_get(view, &key) != NULL) {
-        return err;
+    TRY(past_state(compliance->query->log, &compliance->to, &scope, &view));
+    if (view_get(view, &key) != NULL) {
+        return ERR_OK;
     }
     err = compliance_walk(compliance, &scope, on_changed, NULL);
     if (err == ERR_OK) {
@@ -87,11 +88,11 @@ static enum err check_names(const struct compliance *compliance, struct error *e
     const struct object_key secret = {.resource = bytes_of_string("secrets"),
         .namespace = subject->namespace,
         .name = subject->name};
-    enum err err = check_name(compliance, "namespace", namespace, error);
 
-    return err == ERR_OK && compliance->question->verb == QUERY_READS
+    TRY(check_name(compliance, "namespace", namespace, error));
+    return compliance->question->verb == QUERY_READS
                ? check_name(compliance, "secret", secret, error)
-               : err;
+               : ERR_OK;
 }
 
 static enum err describe_retention(struct compliance *compliance, bool is_truncated)
@@ -133,20 +134,12 @@ enum err compliance_run(const struct query_question *question,
         .omitted = doc_array()};
     struct tree *tree = &compliance.tree;
     bool is_truncated = false;
-    enum err err = find_period(&compliance, now_ms, &is_truncated);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = describe_retention(&compliance, is_truncated);
-    }
-    if (err == ERR_OK) {
-        err = compliance_check_access(&compliance, error);
-    }
-    if (err == ERR_OK) {
-        err = check_names(&compliance, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_period(&compliance, now_ms, &is_truncated));
+    TRY(describe_retention(&compliance, is_truncated));
+    TRY(compliance_check_access(&compliance, error));
+    TRY(check_names(&compliance, error));
     memcpy(compliance.seed, &now_ms, sizeof now_ms); /* Users cannot predict this hash seed. */
     err = question->verb == QUERY_WHO_CAN  ? compliance_find_grants(&compliance, error)
           : question->verb == QUERY_IMAGES ? compliance_find_images(&compliance)
@@ -156,15 +149,9 @@ enum err compliance_run(const struct query_question *question,
         return error_set(error, ERR_TOO_BIG,
             "more than %d rows: choose a shorter period or a namespace", COMPLIANCE_ROWS_MAX);
     }
-    if (err == ERR_OK) {
-        err = compliance_check_restores(&compliance);
-    }
-    if (err == ERR_OK) {
-        err = compliance_check_log(&compliance);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(compliance_check_restores(&compliance));
+    TRY(compliance_check_log(&compliance));
     *out_result = doc_object();
     SET_FIELD(tree, out_result, ChangesReport.from, describe_point(tree, &compliance.from));
     SET_FIELD(tree, out_result, ChangesReport.to, describe_point(tree, &compliance.to));

@@ -4,6 +4,7 @@
 
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/mirror/late_authors.h"
 #include "history/query/query_history.h"
 #include "history/query/query_releases.h"
@@ -204,7 +205,6 @@ static enum err on_change(void *data, const struct past_change *change)
     struct author author;
     struct doc item;
     bool is_omitted;
-    enum err err;
 
     if (!query_is_visible(&search->unfiltered, change)) {
         return ERR_OK;
@@ -223,9 +223,9 @@ static enum err on_change(void *data, const struct past_change *change)
     if (is_omitted) {
         return compliance->tree.err;
     }
-    err = query_describe(compliance->query, &compliance->tree, &search->scratch, change, &item);
-    if (err != ERR_OK || item.type == DOC_NULL) {
-        return err;
+    TRY(query_describe(compliance->query, &compliance->tree, &search->scratch, change, &item));
+    if (item.type == DOC_NULL) {
+        return ERR_OK;
     }
     if (compliance->items.count >= QUERY_HISTORY_MAX) {
         return ERR_CANCELED;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "history/query/query_deletion.h"
 #include "schema/builtin.h"
@@ -256,13 +257,10 @@ static enum err record_grant(struct search *search, struct list *grants, const s
     AUTO(buffer_deinit) struct buffer json = {.size_max = DOC_SIZE_MAX};
     struct compliance *compliance = search->compliance;
     struct tree *tree = &compliance->tree;
-    enum err err = doc_json_encode(item, DOC_JSON_COMPACT, &json);
     struct grant *grant;
     struct doc kept, identity;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_json_encode(item, DOC_JSON_COMPACT, &json));
     grant = map_get(&search->grants, buffer_bytes(&json));
     if (grant != NULL) {
         grant->is_seen = true;
@@ -482,7 +480,6 @@ static enum err replay(struct search *search)
     struct past_scope scopes[KINDS];
     struct object *object;
     struct view_list list;
-    enum err err;
 
     for (int i = 0; i < count; i++) {
         const struct schema_kind *kind = builtin_kind(kinds[i]);
@@ -495,20 +492,14 @@ static enum err replay(struct search *search)
         scopes[i] =
             (struct past_scope){.range = &ranges[i], .also = i + 1 < count ? &scopes[i + 1] : NULL};
     }
-    err = past_state(search->compliance->query->log, &search->compliance->from, scopes, &view);
-    for (int i = 0; err == ERR_OK && i < count; i++) {
-        err = view_list_init(&list, view, &ranges[i], bytes_of(NULL, 0), 0);
-        while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(past_state(search->compliance->query->log, &search->compliance->from, scopes, &view));
+    for (int i = 0; i < count; i++) {
+        TRY(view_list_init(&list, view, &ranges[i], bytes_of(NULL, 0), 0));
+        while ((object = view_list_next(&list)) != NULL) {
             record(search, object, true);
         }
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = compliance_walk(search->compliance, scopes, on_change, search);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(compliance_walk(search->compliance, scopes, on_change, search));
     return finish_entry(search);
 }
 
@@ -520,12 +511,10 @@ enum err compliance_find_grants(struct compliance *compliance, struct error *err
         .entry_arena.size_max = COMPLIANCE_SCRATCH_MAX};
     struct tree *tree = &compliance->tree;
     struct doc masters = doc_object(); /* system:masters needs no binding. */
-    enum err err = compliance_read_action(
-        compliance->question, compliance->query->types, &search.action, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(compliance_read_action(
+        compliance->question, compliance->query->types, &search.action, error));
     SET_FIELD(tree, &masters, Grant.subject,
         reference(tree, bytes_of_string("Group"), bytes_of(NULL, 0),
             bytes_of_string(RBAC_SYSTEM_MASTERS)));

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
 #include "state/object_doc.h"
@@ -198,7 +199,6 @@ static enum err record_pod(struct search *search, struct object *object, struct 
     const struct reference wanted = split(search->compliance->question->image);
     const struct bytes word = wanted.digest.size > 0 ? wanted.digest : wanted.repository;
     struct doc pod;
-    enum err err;
 
     if (object == NULL) {
         return ERR_OK;
@@ -210,10 +210,7 @@ static enum err record_pod(struct search *search, struct object *object, struct 
         !compliance_may_read(search->compliance, object)) {
         return ERR_OK;
     }
-    err = object_doc_of(object, builtin_kind(KIND_POD), 0, &search->scratch, &pod);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, builtin_kind(KIND_POD), 0, &search->scratch, &pod));
     record_containers(search, &pod, GET(&pod, Pod.spec.initContainers),
         GET(&pod, Pod.status.initContainerStatuses), end);
     record_containers(
@@ -230,12 +227,12 @@ static enum err on_change(void *data, const struct past_change *change)
     struct search *search = data;
     struct tree work = {.arena = &search->scratch};
     struct doc now;
-    enum err err;
 
     arena_reset(&search->scratch);
     now = compliance_time(&work, change->header->time_ms);
-    err = work.err == ERR_OK ? record_pod(search, change->before, doc_bytes(&now)) : work.err;
-    return err == ERR_OK ? record_pod(search, change->after, bytes_of(NULL, 0)) : err;
+    TRY(work.err);
+    TRY(record_pod(search, change->before, doc_bytes(&now)));
+    return record_pod(search, change->after, bytes_of(NULL, 0));
 }
 
 /* Collect the rows, skipping containers that ended before the period began. */
@@ -264,11 +261,9 @@ enum err compliance_find_images(struct compliance *compliance)
     const struct past_scope *scope = &compliance->subject->scope;
     struct object *object;
     struct view_list list;
-    enum err err = past_state(compliance->query->log, &compliance->from, scope, &view);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_state(compliance->query->log, &compliance->from, scope, &view));
     map_init(&search.items, compliance->seed, COMPLIANCE_ROWS_MAX);
     err = view_list_init(&list, view, scope->range, bytes_of(NULL, 0), 0);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {

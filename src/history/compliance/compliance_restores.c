@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/entries/marker.h"
 #include "state/level.h"
 
@@ -49,11 +50,8 @@ enum err compliance_check_restores(struct compliance *compliance)
     enum err err;
 
     CHECK(object_key_encode(&key, &encoded) == ERR_OK);
-    err = compliance_walk(compliance, &(struct past_scope){.key = object_key_bytes_of(&encoded)},
-        on_incarnation_changed, compliance);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(compliance_walk(compliance, &(struct past_scope){.key = object_key_bytes_of(&encoded)},
+        on_incarnation_changed, compliance));
     /* If the period ends within the lost time, the restore is the next change after it. */
     err =
         past_log_read(compliance->query->log, compliance->to.index + 1, on_next_entry, compliance);

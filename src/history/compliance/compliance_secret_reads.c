@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/entries/access_record.h"
 #include "history/replay/index/log_index_store.h"
 #include "schema/history/history_field.h"
@@ -163,24 +164,20 @@ static enum err read_period(struct search *search)
     AUTO(log_index_store_deinit) struct log_index_store store = {.log = &log};
     const uint64_t last = compliance->to.index;
     uint32_t blocks = 0;
-    enum err err = ERR_OK;
 
-    for (uint64_t done = search->after; done < last && err == ERR_OK;) {
+    for (uint64_t done = search->after; done < last;) {
         const uint64_t first = done + 1;
 
         done = (done / LOG_INDEX_BLOCK + 1) * LOG_INDEX_BLOCK;
         if (first > store.last) {
-            err = log_index_store_open(&store, first);
-            if (err != ERR_OK) {
-                return err;
-            }
-            err = find_blocks(search, &store, &blocks);
+            TRY(log_index_store_open(&store, first));
+            TRY(find_blocks(search, &store, &blocks));
         }
-        if (err == ERR_OK && (blocks >> log_index_block(first) & 1) != 0) {
-            err = past_log_read_to(&log, first, done < last ? done : last, on_entry, search);
+        if ((blocks >> log_index_block(first) & 1) != 0) {
+            TRY(past_log_read_to(&log, first, done < last ? done : last, on_entry, search));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static void describe_scope(struct compliance *compliance)

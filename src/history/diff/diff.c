@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/diff/diff_shape.h"
 #include "schema/builtin.h"
 #include "schema/groups/apps/template_generation.h"
@@ -37,7 +38,9 @@ struct walk {
 
 static void fail(struct walk *walk, enum err err)
 {
-    walk->tree->err = walk->tree->err == ERR_OK ? err : walk->tree->err;
+    if (walk->tree->err == ERR_OK) {
+        walk->tree->err = err;
+    }
 }
 
 static bool is_word_byte(uint8_t byte)
@@ -71,26 +74,19 @@ static enum err write_name(const struct step *step, struct buffer *out)
 static enum err write_step(const struct step *step, struct buffer *out)
 {
     char occurrence[16];
-    enum err err;
 
     if (!step->is_element && is_plain(step->name, "")) {
-        err = step->above == NULL ? ERR_OK : buffer_append(out, ".", 1);
-        return err == ERR_OK ? buffer_append(out, step->name.base, step->name.size) : err;
+        if (step->above != NULL) {
+            TRY(buffer_append(out, ".", 1));
+        }
+        return buffer_append(out, step->name.base, step->name.size);
     }
-    err = buffer_append(out, "[", 1);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = write_name(step, out);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out, "[", 1));
+    TRY(write_name(step, out));
     if (step->occurrence > 0) {
         int size = snprintf(occurrence, sizeof occurrence, "#%u", step->occurrence + 1);
-        err = buffer_append(out, occurrence, (size_t)size);
-    }
-    if (err != ERR_OK) {
-        return err;
+
+        TRY(buffer_append(out, occurrence, (size_t)size));
     }
     return buffer_append(out, "]", 1);
 }
@@ -98,9 +94,10 @@ static enum err write_step(const struct step *step, struct buffer *out)
 /* DOC_DEPTH_MAX bounds the recursion. */
 static enum err write_path(const struct step *step, struct buffer *out)
 {
-    enum err err = step->above == NULL ? ERR_OK : write_path(step->above, out);
-
-    return err == ERR_OK ? write_step(step, out) : err;
+    if (step->above != NULL) {
+        TRY(write_path(step->above, out));
+    }
+    return write_step(step, out);
 }
 
 /* -- Bookkeeping and secret fields ------------------------------------------------------------- */

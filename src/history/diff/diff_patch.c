@@ -21,7 +21,9 @@ static void append(struct builder *builder, const char *text, size_t size)
 {
     enum err err = buffer_append(builder->pointer, text, size);
 
-    builder->tree->err = builder->tree->err == ERR_OK ? err : builder->tree->err;
+    if (builder->tree->err == ERR_OK) {
+        builder->tree->err = err;
+    }
 }
 
 /* Append a segment to the pointer. Returns the previous size, for leave(). */

@@ -135,7 +135,9 @@ static struct diff_element **sort(struct tree *tree, struct diff_element *elemen
         arena_alloc_array(tree->arena, (size_t)count + 1, sizeof *sorted);
 
     if (sorted == NULL) {
-        tree->err = tree->err == ERR_OK ? ERR_TOO_BIG : tree->err;
+        if (tree->err == ERR_OK) {
+            tree->err = ERR_TOO_BIG;
+        }
         return NULL;
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -154,7 +156,9 @@ struct diff_element *diff_shape_elements(
     struct diff_element **sorted;
 
     if (elements == NULL) {
-        tree->err = tree->err == ERR_OK && count > 0 ? ERR_TOO_BIG : tree->err;
+        if (tree->err == ERR_OK && count > 0) {
+            tree->err = ERR_TOO_BIG;
+        }
         return NULL;
     }
     for (uint32_t i = 0; i < count; i++) {

@@ -348,7 +348,9 @@ void diff_read(struct tree *tree, const struct doc *fields, struct diff *diff)
     *diff = (struct diff){.capacity = count};
     diff->fields = arena_alloc_array(tree->arena, count, sizeof *diff->fields);
     if (diff->fields == NULL) {
-        tree->err = tree->err == ERR_OK ? ERR_NO_MEMORY : tree->err;
+        if (tree->err == ERR_OK) {
+            tree->err = ERR_NO_MEMORY;
+        }
         return;
     }
     FOR_EACH (item, fields) {

@@ -2,6 +2,7 @@
 #include "history/diff/line_authors.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "schema/history/history_field.h"
 
 void line_authors_init(struct line_authors *authors, struct tree *tree, const struct doc *value)
@@ -67,9 +68,7 @@ enum err line_authors_add_change(
     struct line_outcome *outcomes = arena_alloc_array(&arena, lines.count, sizeof *outcomes);
     struct sequence_diff diff;
 
-    if (tree.err != ERR_OK) {
-        return tree.err;
-    }
+    TRY(tree.err);
     if (outcomes == NULL || sequence_diff_find(lines, authors->oldest, &arena, &diff) != ERR_OK) {
         return ERR_NO_MEMORY;
     }

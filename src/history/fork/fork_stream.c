@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/fork/fork_stream.h"
 
+#include "base/try.h"
+
 #define MAGIC "reckonFK"
 
 enum {
@@ -14,7 +16,6 @@ enum {
 enum err fork_stream_begin(const struct fork_stream *stream, struct buffer *out)
 {
     uint8_t header[HEADER_SIZE];
-    enum err err;
 
     if (stream->mark.size + stream->keys.size > FORK_STREAM_HEADER_MAX - HEADER_SIZE) {
         return ERR_TOO_BIG;
@@ -23,14 +24,8 @@ enum err fork_stream_begin(const struct fork_stream *stream, struct buffer *out)
     bytes_put_u32(header + FORMAT_AT, FORMAT);
     bytes_put_u32(header + MARK_SIZE_AT, (uint32_t)stream->mark.size);
     bytes_put_u32(header + KEYS_SIZE_AT, (uint32_t)stream->keys.size);
-    err = buffer_append(out, header, sizeof header);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(out, stream->mark.base, stream->mark.size);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out, header, sizeof header));
+    TRY(buffer_append(out, stream->mark.base, stream->mark.size));
     return buffer_append(out, stream->keys.base, stream->keys.size);
 }
 
@@ -38,7 +33,6 @@ enum err fork_stream_read(struct bytes bytes, struct fork_stream *out_stream, si
 {
     struct fork_stream stream;
     uint64_t mark_size, keys_size;
-    enum err err;
 
     if (bytes.size < HEADER_SIZE || memcmp(bytes.base, MAGIC, FORMAT_AT) != 0) {
         return ERR_MALFORMED;
@@ -53,10 +47,8 @@ enum err fork_stream_read(struct bytes bytes, struct fork_stream *out_stream, si
     }
     stream.mark = bytes_of(bytes.base + HEADER_SIZE, (size_t)mark_size);
     stream.keys = bytes_of(stream.mark.base + mark_size, (size_t)keys_size);
-    err = fork_decode(stream.mark, &stream.origin);
-    if (err == ERR_OK) {
-        *out_stream = stream;
-        *out_size = HEADER_SIZE + (size_t)(mark_size + keys_size);
-    }
-    return err;
+    TRY(fork_decode(stream.mark, &stream.origin));
+    *out_stream = stream;
+    *out_size = HEADER_SIZE + (size_t)(mark_size + keys_size);
+    return ERR_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/sha256.h"
+#include "base/try.h"
 #include "controllers/lookup/lookup_view.h"
 #include "schema/builtin.h"
 #include "state/level.h"
@@ -83,19 +84,10 @@ static enum err blank(struct builder *builder, const struct object *object, stru
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
     struct doc doc;
-    enum err err = object_doc_of(object, builtin_kind(KIND_SECRET), 0, arena, &doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = secret_blank(&doc, arena, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = object_doc_pack(&doc, arena, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, builtin_kind(KIND_SECRET), 0, arena, &doc));
+    TRY(secret_blank(&doc, arena, &doc));
+    TRY(object_doc_pack(&doc, arena, &body));
     replace_body(builder, object, &body);
     return ERR_OK;
 }
@@ -105,14 +97,13 @@ static enum err blank_secrets(struct builder *builder)
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct view_list list;
     const struct object *object;
-    enum err err = ERR_OK;
 
     lookup_list_all(&list, builder->from, KIND_SECRET);
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    while ((object = view_list_next(&list)) != NULL) {
         arena_reset(&arena);
-        err = blank(builder, object, &arena);
+        TRY(blank(builder, object, &arena));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err rekey_others(struct builder *builder, const struct fork_choice *choice)
@@ -124,7 +115,8 @@ static enum err rekey_others(struct builder *builder, const struct fork_choice *
     enum err err = seal_key_create(choice->key, choice->key + SEAL_ID_SIZE, &key);
 
     object_map_seek(&cursor, view_map(builder->from), bytes_of_string(""));
-    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+    TRY(err);
+    while ((object = object_map_next(&cursor)) != NULL) {
         const struct schema_kind *kind = NULL;
         struct object_key name;
 
@@ -136,12 +128,10 @@ static enum err rekey_others(struct builder *builder, const struct fork_choice *
             continue;
         }
         buffer_clear(&body);
-        err = secret_rekey(builder->from, object, choice->decrypter, key, &body);
-        if (err == ERR_OK) {
-            replace_body(builder, object, &body);
-        }
+        TRY(secret_rekey(builder->from, object, choice->decrypter, key, &body));
+        replace_body(builder, object, &body);
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Objects that only forks have -------------------------------------------------------------- */
@@ -157,14 +147,13 @@ static enum err put_own(
     enum err err = object_key_encode(&key, &encoded);
 
     sha256_of(body, hash);
-    if (err == ERR_OK) {
-        put(builder, &(struct object_parts){.key = object_key_bytes_of(&encoded),
-                         .uid = hash,
-                         .created_revision = builder->stat.revision,
-                         .revision = builder->stat.revision,
-                         .body = body});
-    }
-    return err;
+    TRY(err);
+    put(builder, &(struct object_parts){.key = object_key_bytes_of(&encoded),
+                     .uid = hash,
+                     .created_revision = builder->stat.revision,
+                     .revision = builder->stat.revision,
+                     .body = body});
+    return ERR_OK;
 }
 
 /* Add the fork record and set the newest cluster level. The level stops releases without fork
@@ -175,19 +164,10 @@ static enum err put_marks(struct builder *builder, const struct fork_origin *ori
     AUTO(buffer_deinit) struct buffer level = {.size_max = BODY_MAX};
     const struct level_record record = {
         .version = bytes_of_string(level_version(LEVEL_NEWEST)), .level = LEVEL_NEWEST};
-    enum err err = fork_encode(origin, &mark);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = put_own(builder, FORK_RESOURCE, FORK_NAME, buffer_bytes(&mark));
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = level_encode(&record, &level);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(fork_encode(origin, &mark));
+    TRY(put_own(builder, FORK_RESOURCE, FORK_NAME, buffer_bytes(&mark)));
+    TRY(level_encode(&record, &level));
     builder->stat.level = LEVEL_NEWEST;
     return put_own(builder, LEVEL_RESOURCE, LEVEL_CLUSTER, buffer_bytes(&level));
 }

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "history/incidents/reads/node_changes.h"
 #include "history/incidents/symptoms/incidents_paths.h"
 #include "history/rollback/execution/rollback_health.h"
@@ -97,9 +98,7 @@ enum err incidents_find(const struct history_query *history_query,
     tree_init(tree, arena);
     incidents_fail(&search, past_oldest(history_query->log, &search.oldest));
     incidents_tail_init(&search);
-    if (tree->err != ERR_OK) {
-        return tree->err;
-    }
+    TRY(tree->err);
     incidents_collect(&search);
     if (!incidents_scan_paths(&search)) {
         SET_FIELD(tree, &answer, IncidentsResult.incomplete, doc_bool(true));

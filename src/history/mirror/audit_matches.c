@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/mirror/late_authors.h"
 #include "schema/field/field.h"
 
@@ -95,7 +96,6 @@ enum err audit_matches_count_missing(
 {
     static const uint8_t seed[SIPHASH_KEY_SIZE]; /* A batch is too small for collisions to hurt. */
     AUTO(batch_deinit) struct batch batch = {.arena.size_max = ARENA_MAX, .first_ms = UINT64_MAX};
-    enum err err = ERR_OK;
 
     mirror_audit_init(&batch.audit, seed);
     batch.keys =
@@ -104,14 +104,12 @@ enum err audit_matches_count_missing(
         return ERR_NO_MEMORY;
     }
     FOR_EACH (record, records) {
-        err = err == ERR_OK ? add_record(&batch, record, until_ms) : err;
+        TRY(add_record(&batch, record, until_ms));
     }
-    if (err == ERR_OK && batch.count > 0) {
-        err = match(&batch, log);
+    if (batch.count > 0) {
+        TRY(match(&batch, log));
     }
-    if (err == ERR_OK) {
-        mirror_audit_expire(&batch.audit, UINT64_MAX);
-        *out_count = batch.audit.unmatched;
-    }
-    return err;
+    mirror_audit_expire(&batch.audit, UINT64_MAX);
+    *out_count = batch.audit.unmatched;
+    return ERR_OK;
 }

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/history/history_field.h"
 #include "schema/tree.h"
 #include "state/mirror.h"
@@ -147,15 +148,11 @@ static enum err on_batch_found(void *data, const struct past_change *change)
     AUTO(arena_deinit) struct arena arena = {.size_max = BATCH_ARENA_MAX};
     const struct doc *records;
     struct doc body;
-    enum err err;
 
     if (change->after == NULL) {
         return ERR_OK;
     }
-    err = doc_msgpack_decode(object_body(change->after), &arena, &body, NULL);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_msgpack_decode(object_body(change->after), &arena, &body, NULL));
     records = tree_at(&body, "items"); /* Missing if the batch was redacted. */
     return records != NULL && records->type == DOC_ARRAY ? mirror_audit_add(data, records, 0)
                                                          : ERR_OK;
@@ -182,7 +179,6 @@ enum err late_authors_find(struct late_authors *authors, const struct past_chang
     struct mirror_audit_change target = {0};
     uint64_t period;
     size_t slot;
-    enum err err;
 
     *out_author = (struct mirror_audit_author){0};
     if (authors == NULL || !late_authors_describe(change, arena, &target)) {
@@ -190,9 +186,9 @@ enum err late_authors_find(struct late_authors *authors, const struct past_chang
     }
     period = target.writes[target.own].to_ms / LATE_AUTHORS_PERIOD_MS;
     slot = period % LATE_AUTHORS_CACHED;
-    err = authors->periods[slot] == period ? ERR_OK : load(authors, slot, period);
-    if (err == ERR_OK) {
-        *out_author = mirror_audit_find(&authors->records[slot], &target, arena);
+    if (authors->periods[slot] != period) {
+        TRY(load(authors, slot, period));
     }
-    return err;
+    *out_author = mirror_audit_find(&authors->records[slot], &target, arena);
+    return ERR_OK;
 }

@@ -52,7 +52,9 @@ static struct places compare(struct step *step, const struct object *before,
         flags | (step->query->flags & QUERY_ALL ? DIFF_STATUS : 0), out_diff);
     struct places paths = places_make(&step->scratch, out_diff->count);
 
-    step->scratch.err = err != ERR_OK ? err : step->scratch.err;
+    if (err != ERR_OK) {
+        step->scratch.err = err;
+    }
     for (uint32_t i = 0; step->scratch.err == ERR_OK && i < out_diff->count; i++) {
         places_add(&paths, out_diff->fields[i].path, i);
     }
@@ -190,7 +192,9 @@ void field_authors_add_change(struct field_authors *authors, const struct histor
             author->who = author_of(&step);
         }
     }
-    tree->err = tree->err != ERR_OK ? tree->err : step.scratch.err;
+    if (tree->err == ERR_OK) {
+        tree->err = step.scratch.err;
+    }
 }
 
 void field_authors_add_creation(

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/query/last_seen.h"
 
+#include "base/try.h"
 #include "state/object_peek.h"
 
 struct search {
@@ -46,7 +47,8 @@ enum err last_seen_find(const struct past_log *log, struct bytes key, struct whe
     }
     err = past_log_read(log, search.index, on_entry, &search);
     if (err != ERR_CANCELED) {
-        return err == ERR_OK ? ERR_NOT_FOUND : err;
+        TRY(err);
+        return ERR_NOT_FOUND;
     }
     *out_when = (struct when){.revision = search.revision - 1};
     return ERR_OK;

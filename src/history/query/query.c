@@ -6,6 +6,7 @@
 #include "base/memory_budget.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "history/diff/diff_patch.h"
 #include "history/diff/field_hunks.h"
 #include "history/mirror/late_authors.h"
@@ -292,16 +293,12 @@ static enum err open_object(const struct history_query *history_query,
     const struct schema_kind *kind, const struct object *object, struct arena *arena,
     struct doc *out_doc)
 {
-    enum err err;
-
     if (history_query->open != NULL && kind->custom == NULL) {
         return history_query->open(history_query->data, kind, object, arena, out_doc);
     }
-    err = object_doc_of(object, kind, OBJECT_DOC_AS_WRITTEN, arena, out_doc);
-    if (err == ERR_OK) {
-        query_decrypt(history_query, kind, object, arena, out_doc);
-    }
-    return err;
+    TRY(object_doc_of(object, kind, OBJECT_DOC_AS_WRITTEN, arena, out_doc));
+    query_decrypt(history_query, kind, object, arena, out_doc);
+    return ERR_OK;
 }
 
 /* Two versions of an object. A missing version is a null document. */
@@ -317,20 +314,15 @@ static enum err open_pair(const struct history_query *history_query, const struc
     enum err err = object_key_decode(object_key_encoded(after == NULL ? before : after), &key);
 
     *out_pair = (struct pair){.old = doc_null(), .new = doc_null()};
-    if (err == ERR_OK) {
-        err = memory_account_check();
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(memory_account_check());
     out_pair->kind = registry_kind_of(history_query->types, &key);
     CHECK(out_pair->kind != NULL); /* Callers skip objects of unknown kinds. */
     if (before != NULL) {
-        err = open_object(history_query, out_pair->kind, before, arena, &out_pair->old);
+        TRY(open_object(history_query, out_pair->kind, before, arena, &out_pair->old));
     }
-    return err == ERR_OK && after != NULL
-               ? open_object(history_query, out_pair->kind, after, arena, &out_pair->new)
-               : err;
+    return after != NULL ? open_object(history_query, out_pair->kind, after, arena, &out_pair->new)
+                         : ERR_OK;
 }
 
 /* Return `value`, which may be NULL, with a note in place of what could not be decrypted. */
@@ -382,9 +374,7 @@ enum err query_compare(const struct history_query *history_query, struct tree *t
     enum err err = open_pair(history_query, before, after, tree->arena, &pair);
 
     *out_diff = (struct diff){0};
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     flags |= history_query->flags & QUERY_SECRETS ? DIFF_SECRETS : 0;
     flags |= history_query->flags & QUERY_SECRET_METADATA ? DIFF_SECRET_ANNOTATIONS : 0;
     if (secret_has(pair.kind) && history_query->decrypt != NULL &&
@@ -402,11 +392,8 @@ enum err query_patch(const struct history_query *history_query, struct tree *tre
     const struct object *before, const struct object *after, struct doc *out_patch)
 {
     struct pair pair;
-    enum err err = open_pair(history_query, before, after, tree->arena, &pair);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_pair(history_query, before, after, tree->arena, &pair));
     if (pair.kind->builtin == KIND_SECRET && !(history_query->flags & QUERY_SECRETS)) {
         return ERR_FORBIDDEN;
     }
@@ -457,9 +444,8 @@ enum err query_describe(const struct history_query *history_query, struct tree *
         err = query_compare(history_query, &work, change->before,
             is_terminating ? NULL : change->after, is_all ? DIFF_STATUS : 0, &diff);
     }
-    if (err != ERR_OK || work.err != ERR_OK) {
-        return err != ERR_OK ? err : work.err;
-    }
+    TRY(err);
+    TRY(work.err);
     if (is_change && !is_all && !is_incomplete(change) &&
         (diff.count == 0 ||
             (change->header->causes.reactor.size > 0 && diff_is_bookkeeping(&diff)))) {
@@ -483,12 +469,16 @@ enum err query_describe(const struct history_query *history_query, struct tree *
         if (history_query->flags & QUERY_HUNKS) {
             field_hunks_add(&work, &fields);
         }
-        err = work.err == ERR_OK ? doc_copy(&fields, tree->arena, &fields) : work.err;
+        err = work.err;
+        if (err == ERR_OK) {
+            err = doc_copy(&fields, tree->arena, &fields);
+        }
         SET_FIELD(tree, &item, Change.fields, fields);
     }
     SET_FIELD(tree, &item, Change.who, query_author(history_query, tree, change));
     *out_item = item;
-    return err != ERR_OK ? err : tree->err;
+    TRY(err);
+    return tree->err;
 }
 
 void query_decrypt(const struct history_query *history_query, const struct schema_kind *kind,

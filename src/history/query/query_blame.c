@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/diff/line_authors.h"
 #include "history/query/endpoint_edits.h"
 #include "history/query/erased_versions.h"
@@ -99,11 +100,9 @@ static enum err list_fields(struct blame *blame, struct object *object)
 {
     struct tree *tree = blame->tree;
     struct diff *fields = &blame->fields;
-    enum err err = query_compare(blame->history_query, tree, NULL, object, FLAGS, fields);
 
-    if (err != ERR_OK || tree->err != ERR_OK) {
-        return err != ERR_OK ? err : tree->err;
-    }
+    TRY(query_compare(blame->history_query, tree, NULL, object, FLAGS, fields));
+    TRY(tree->err);
     CHECK(blame->object == NULL);
     blame->object = object_ref(object);
     blame->places = places_make(tree, fields->count);
@@ -216,16 +215,12 @@ static enum err attribute_changed(struct blame *blame, const struct past_change 
     struct doc who = doc_null();
     struct diff diff;
     struct tree scratch;
-    enum err err;
 
     blame->is_author_used = false;
     arena_reset(&blame->scratch);
     tree_init(&scratch, &blame->scratch);
-    err =
-        query_compare(blame->history_query, &scratch, change->before, change->after, FLAGS, &diff);
-    if (err != ERR_OK || scratch.err != ERR_OK) {
-        return err != ERR_OK ? err : scratch.err;
-    }
+    TRY(query_compare(blame->history_query, &scratch, change->before, change->after, FLAGS, &diff));
+    TRY(scratch.err);
     if (change->origin != NULL && change->origin->admitted.size > 0) {
         attribute_mutated(blame, change, &diff, &scratch);
     }
@@ -281,13 +276,16 @@ static enum err on_change(void *data, const struct past_change *change)
     }
     if (change->is_redacted && change->after != NULL && redacted_is_bare(change->after)) {
         blame->is_at_purge = true;
-        return err == ERR_OK ? ERR_CANCELED : err;
+        TRY(err);
+        return ERR_CANCELED;
     }
     if (text_is(change->header->actor.method, MIRROR_BY_INITIAL)) {
         blame->initial = change->revision;
-        return err == ERR_OK ? ERR_CANCELED : err;
+        TRY(err);
+        return ERR_CANCELED;
     }
-    return err == ERR_OK && change->after != NULL ? attribute_changed(blame, change) : err;
+    TRY(err);
+    return change->after != NULL ? attribute_changed(blame, change) : ERR_OK;
 }
 
 /* List the status fields that still lack an author. False if they cannot all be named. */
@@ -382,20 +380,11 @@ static enum err attribute_remaining(struct blame *blame)
     const struct doc *managers;
     struct object_key key;
     struct doc object;
-    enum err err = past_oldest(blame->history_query->log, &oldest);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = object_key_decode(object_key_encoded(blame->object), &key);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_oldest(blame->history_query->log, &oldest));
+    TRY(object_key_decode(object_key_encoded(blame->object), &key));
     kind = registry_kind_of(blame->history_query->types, &key);
-    err = object_doc_of(blame->object, kind, OBJECT_DOC_AS_WRITTEN, tree->arena, &object);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(blame->object, kind, OBJECT_DOC_AS_WRITTEN, tree->arena, &object));
     query_decrypt(blame->history_query, kind, blame->object, tree->arena, &object);
     blame->seen++;
     oldest.revision = blame->erased != 0 ? blame->erased + 1 : oldest.revision;
@@ -425,12 +414,9 @@ static enum err find_unchanged(struct blame *blame, const struct past_scope *sco
     struct past_point point;
     struct object_key key;
     struct object *object;
-    enum err err = object_key_decode(scope->key, &key);
 
-    err = err == ERR_OK ? past_view(blame->history_query->log, &when, scope, &view, &point) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(scope->key, &key));
+    TRY(past_view(blame->history_query->log, &when, scope, &view, &point));
     object =
         registry_kind_of(blame->history_query->types, &key) == NULL ? NULL : view_get(view, &key);
     if (object == NULL ||
@@ -510,17 +496,14 @@ enum err query_blame_run(const struct history_query *history_query, struct bytes
 
     arena_init(&blame.scratch, SCRATCH_MAX);
     err = walk_changes(&blame, walk);
-    err = err == ERR_CANCELED && (blame.pending == 0 || blame.initial != 0 || blame.is_at_purge)
-              ? ERR_OK
-              : err;
-    if (err == ERR_OK && blame.object == NULL) {
-        err = find_unchanged(&blame, &walk.scope, to);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(err == ERR_CANCELED && (blame.pending == 0 || blame.initial != 0 || blame.is_at_purge)
+            ? ERR_OK
+            : err);
+    if (blame.object == NULL) {
+        TRY(find_unchanged(&blame, &walk.scope, to));
     }
     if (blame.pending > 0) {
-        err = attribute_remaining(&blame);
+        TRY(attribute_remaining(&blame));
     }
-    return err == ERR_OK ? build_result(&blame, key, out_result) : err;
+    return build_result(&blame, key, out_result);
 }

@@ -2,6 +2,7 @@
 #include "history/query/query_diff.h"
 
 #include "base/check.h"
+#include "base/try.h"
 #include "history/diff/field_hunks.h"
 #include "history/query/endpoint_edits.h"
 #include "history/query/erased_versions.h"
@@ -104,7 +105,6 @@ static enum err compare(struct comparison *comparison, struct bytes key)
                           ? object_map_get(&comparison->by_users, key) == NULL
                           : is_owned(then) || is_owned(now);
     struct tree *tree = comparison->tree;
-    enum err err;
 
     if ((then == NULL && now == NULL) || (!is_all && is_derived) ||
         (comparison->diff->is_plan && (object_map_get(&comparison->by_users, key) == NULL ||
@@ -117,12 +117,12 @@ static enum err compare(struct comparison *comparison, struct bytes key)
         .who = doc_null(),
         .remover = doc_null(),
         .deleter = doc_null()};
-    err = query_compare(
-        comparison->history_query, tree, then, now, is_all ? DIFF_STATUS : 0, &item->diff);
-    if (err != ERR_OK || (item->diff.count == 0 && then != NULL && now != NULL &&
-                             !erased_versions_include(then, now) &&
-                             memcmp(object_uid(then), object_uid(now), OBJECT_UID_SIZE) == 0)) {
-        return err;
+    TRY(query_compare(
+        comparison->history_query, tree, then, now, is_all ? DIFF_STATUS : 0, &item->diff));
+    if (item->diff.count == 0 && then != NULL && now != NULL &&
+        !erased_versions_include(then, now) &&
+        memcmp(object_uid(then), object_uid(now), OBJECT_UID_SIZE) == 0) {
+        return ERR_OK;
     }
     item->is_pending = true;
     comparison->pending++;
@@ -134,7 +134,6 @@ static enum err compare_all(struct comparison *comparison)
 {
     struct object_map_cursor cursor;
     const struct object *object;
-    enum err err = ERR_OK;
 
     comparison->items = arena_alloc_array(
         comparison->tree->arena, comparison->seen.count + 1, sizeof *comparison->items);
@@ -142,10 +141,10 @@ static enum err compare_all(struct comparison *comparison)
         return ERR_TOO_BIG;
     }
     object_map_seek(&cursor, &comparison->seen, bytes_of(NULL, 0));
-    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
-        err = compare(comparison, object_key_encoded(object));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        TRY(compare(comparison, object_key_encoded(object)));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Authors ----------------------------------------------------------------------------------- */
@@ -217,12 +216,10 @@ static enum err add_patch(struct comparison *comparison, const struct object *th
     const struct object *now, struct doc *result)
 {
     struct doc patch;
-    enum err err = query_patch(comparison->history_query, comparison->tree, then, now, &patch);
 
-    if (err == ERR_OK) {
-        SET_FIELD(comparison->tree, result, DiffItem.patch, patch);
-    }
-    return err;
+    TRY(query_patch(comparison->history_query, comparison->tree, then, now, &patch));
+    SET_FIELD(comparison->tree, result, DiffItem.patch, patch);
+    return ERR_OK;
 }
 
 /* Add the object's new version, without its status. */
@@ -283,7 +280,8 @@ static enum err describe_item(
         err = add_document(comparison, now, &result);
     }
     tree_append(tree, items, result);
-    return err != ERR_OK ? err : tree->err;
+    TRY(err);
+    return tree->err;
 }
 
 /* Find the authors in a second walk, which is limited to the objects that differ. */
@@ -327,10 +325,7 @@ static enum err build_result(struct comparison *comparison, struct doc *out_resu
     if (!is_all && !comparison->diff->is_plan && !comparison->diff->has_patch) {
         walk.status = PAST_STATUS_IGNORED;
     }
-    err = past_changes(comparison->history_query->log, &walk);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_changes(comparison->history_query->log, &walk));
     err = compare_all(comparison);
     if (err == ERR_OK && comparison->pending > 0) {
         err = attribute_all(comparison, walk);
@@ -345,7 +340,8 @@ static enum err build_result(struct comparison *comparison, struct doc *out_resu
     }
     SET_FIELD(comparison->tree, &answer, DiffResult.items, items);
     *out_result = answer;
-    return err != ERR_OK ? err : comparison->tree->err;
+    TRY(err);
+    return comparison->tree->err;
 }
 
 enum err query_diff_run(const struct history_query *history_query, const struct query_diff *diff,

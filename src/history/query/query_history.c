@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "history/mirror/late_authors.h"
 #include "history/query/change_search.h"
 #include "history/query/endpoint_edits.h"
@@ -126,7 +127,6 @@ static enum err add_change(struct history_listing *listing, const struct past_ch
 {
     struct release_membership membership;
     struct doc item;
-    enum err err;
 
     if (!is_listed(listing, change) || (filters_late(listing) && !is_by_user(listing, change)) ||
         !query_releases_selects(listing->history_query, change)) {
@@ -145,11 +145,11 @@ static enum err add_change(struct history_listing *listing, const struct past_ch
             is_refresh(change))) {
         return ERR_OK;
     }
-    err = query_describe(listing->history_query, listing->tree, &listing->scratch, change, &item);
-    if (err == ERR_OK && item.type != DOC_NULL && query_history_has_room(listing, change)) {
+    TRY(query_describe(listing->history_query, listing->tree, &listing->scratch, change, &item));
+    if (item.type != DOC_NULL && query_history_has_room(listing, change)) {
         tree_append(listing->tree, &listing->items, item);
     }
-    return err != ERR_OK ? err : listing->tree->err;
+    return listing->tree->err;
 }
 
 static enum err on_change(void *data, const struct past_change *change)
@@ -161,7 +161,8 @@ static enum err on_change(void *data, const struct past_change *change)
     listing->used = listing->tree->arena->size;
     err = add_change(listing, change);
     is_incomplete = query_history_close_releases(listing, change->revision - 1);
-    return err == ERR_OK && listing->has_more && !is_incomplete ? ERR_CANCELED : err;
+    TRY(err);
+    return listing->has_more && !is_incomplete ? ERR_CANCELED : ERR_OK;
 }
 
 enum err query_history_run(const struct history_query *history_query,

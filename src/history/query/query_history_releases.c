@@ -6,6 +6,7 @@
 #include "history/query/query_history_impl.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/query/query_renames.h"
 #include "history/releases/release_summary.h"
 #include "schema/history/history_field.h"
@@ -66,10 +67,10 @@ static enum err add_row(struct history_listing *listing, const struct past_chang
         .next = listing->rows};
     struct tree *tree = listing->tree;
     struct doc item = doc_object();
-    const enum err err = is_on_earlier_page(listing, release, &row.is_skipped);
 
-    if (err != ERR_OK || (!row.is_skipped && !query_history_has_room(listing, change))) {
-        return err;
+    TRY(is_on_earlier_page(listing, release, &row.is_skipped));
+    if (!row.is_skipped && !query_history_has_room(listing, change)) {
+        return ERR_OK;
     }
     *out_row = arena_alloc(tree->arena, sizeof row);
     if (*out_row == NULL) {
@@ -92,7 +93,7 @@ enum err query_history_add_to_release(struct history_listing *listing,
     struct tree work = {.arena = &listing->searched};
     struct release_row *row = listing->rows;
     struct doc item = doc_null();
-    enum err err = ERR_OK;
+    enum err err;
 
     while (row != NULL && row->release->first != release->first) {
         row = row->next;
@@ -103,25 +104,26 @@ enum err query_history_add_to_release(struct history_listing *listing,
     arena_reset(work.arena);
     query.flags &= ~(unsigned)(QUERY_WHOLE | QUERY_HUNKS);
     if (membership.role != RELEASE_RECORD) {
-        err = query_describe(&query, &work, &listing->scratch, change, &item);
+        TRY(query_describe(&query, &work, &listing->scratch, change, &item));
     }
     /* Its first and last records show a release that has changed nothing in the scope. */
-    if (err == ERR_OK && row == NULL &&
-        (item.type != DOC_NULL || change->revision == release->first ||
-            change->revision == release->last)) {
-        err = add_row(listing, change, release, &row);
+    if (row == NULL && (item.type != DOC_NULL || change->revision == release->first ||
+                           change->revision == release->last)) {
+        TRY(add_row(listing, change, release, &row));
     }
-    if (err != ERR_OK || row == NULL || item.type == DOC_NULL) {
-        return err;
+    if (row == NULL || item.type == DOC_NULL) {
+        return ERR_OK;
     }
     if (membership.role != RELEASE_HOOK && query_renames_may_involve(&work, &item)) {
         err = doc_copy(&item, listing->tree->arena, &item);
         tree_append(listing->tree, &row->deferred, item);
-        return err != ERR_OK ? err : listing->tree->err;
+        TRY(err);
+        return listing->tree->err;
     }
     release_summary_add(
         &row->summary, listing->tree, &work, &item, membership.role == RELEASE_HOOK);
-    return work.err != ERR_OK ? work.err : listing->tree->err;
+    TRY(work.err);
+    return listing->tree->err;
 }
 
 static void add_deferred(struct history_listing *listing, struct release_row *row)
@@ -133,7 +135,9 @@ static void add_deferred(struct history_listing *listing, struct release_row *ro
     FOR_EACH (item, &row->deferred) {
         release_summary_add(&row->summary, tree, &work, item, false);
     }
-    tree->err = tree->err != ERR_OK ? tree->err : work.err;
+    if (tree->err == ERR_OK) {
+        tree->err = work.err;
+    }
 }
 
 bool query_history_close_releases(struct history_listing *listing, uint64_t revision)
@@ -168,11 +172,8 @@ enum err query_history_describe_release(const struct history_query *query,
     const struct release *release = query->releases->only;
     struct tree tree = {.arena = arena};
     struct doc item;
-    const enum err err = find_item(query, *history, release, arena, &item);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_item(query, *history, release, arena, &item));
     if (HAS(&item, HistoryItem.release)) {
         *out_release = *GET(&item, HistoryItem.release);
         return ERR_OK;

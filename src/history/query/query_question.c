@@ -253,17 +253,11 @@ static enum err run_backtest(const struct query_question *question,
     struct doc *out_result, struct error *error)
 {
     struct backtest backtest = {.objects = question->objects, .namespace = question->namespace};
-    enum err err = read_limit(question, &backtest.count_max, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = from == 0
-              ? past_oldest(history_query->log, &backtest.from)
-              : past_find(history_query->log, &(struct when){.revision = from}, &backtest.from);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_limit(question, &backtest.count_max, error));
+    TRY(from == 0
+            ? past_oldest(history_query->log, &backtest.from)
+            : past_find(history_query->log, &(struct when){.revision = from}, &backtest.from));
     return backtest_run(history_query, &backtest, arena, out_result, error);
 }
 
@@ -273,15 +267,9 @@ static enum err find_point(const struct history_query *history_query, struct byt
     const char *fallback, uint64_t now_ms, struct past_point *out_point)
 {
     struct when when;
-    enum err err = when_parse(text.size > 0 ? text : bytes_of_string(fallback), now_ms, &when);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = past_find(history_query->log, &when, out_point);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(when_parse(text.size > 0 ? text : bytes_of_string(fallback), now_ms, &when));
+    TRY(past_find(history_query->log, &when, out_point));
     if (when.revision == 0) {
         out_point->time_ms = when.time_ms < now_ms ? when.time_ms : now_ms;
     }
@@ -293,10 +281,11 @@ static enum err read_failure(struct bytes text, const struct history_query *hist
 {
     struct past_point point = {0};
     uint64_t revision;
-    enum err err = find_revision(history_query, text, now_ms, &revision, error);
+    enum err err;
 
-    if (err != ERR_OK || text.size == 0) {
-        return err;
+    TRY(find_revision(history_query, text, now_ms, &revision, error));
+    if (text.size == 0) {
+        return ERR_OK;
     }
     if (request->scope.key.size == 0 || request->namespace.size == 0) {
         return error_set(error, ERR_INVALID,
@@ -318,37 +307,28 @@ static enum err run_incidents(const struct query_question *question,
         .lists_workloads = text_is(question->workloads, "true"),
         .lists_health = text_is(question->workloads, "health"),
         .state = history_query->has_state && question->to.size == 0 ? history_query->types : NULL};
-    enum err err = read_limit(question, &request.count_max, error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = read_failure(question->failing, history_query, now_ms, &request, error);
-    }
-    if (err == ERR_OK) {
-        err = find_point(history_query, question->from, "-24h", now_ms, &request.from);
-        err = err == ERR_GONE ? past_oldest(log, &request.from) : err;
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_limit(question, &request.count_max, error));
+    TRY(read_failure(question->failing, history_query, now_ms, &request, error));
+    err = find_point(history_query, question->from, "-24h", now_ms, &request.from);
+    TRY(err == ERR_GONE ? past_oldest(log, &request.from) : err);
     if (question->to.size > 0) {
-        err = find_point(history_query, question->to, "", now_ms, &request.to);
+        TRY(find_point(history_query, question->to, "", now_ms, &request.to));
     } else {
-        err = past_find(log, &(struct when){.time_ms = UINT64_MAX}, &request.to);
+        TRY(past_find(log, &(struct when){.time_ms = UINT64_MAX}, &request.to));
         request.to.time_ms = now_ms > request.to.time_ms ? now_ms : request.to.time_ms;
     }
     request.from = request.from.index > request.to.index ? request.to : request.from;
-    return err == ERR_OK ? incidents_find(history_query, &request, arena, out_result, error) : err;
+    return incidents_find(history_query, &request, arena, out_result, error);
 }
 
 static enum err run_history(const struct query_question *question,
     const struct history_query *history_query, struct query_history *history, struct arena *arena,
     struct doc *out_result, struct error *error)
 {
-    enum err err = read_limit(question, &history->count_max, error);
-
-    return err == ERR_OK ? query_question_run_history(
-                               question, history_query, history, arena, out_result, error)
-                         : err;
+    TRY(read_limit(question, &history->count_max, error));
+    return query_question_run_history(question, history_query, history, arena, out_result, error);
 }
 
 static enum err run_audit_matches(const struct query_question *question,
@@ -369,9 +349,8 @@ static enum err run_audit_matches(const struct query_question *question,
     err = audit_matches_count_missing(
         history_query->log, question->objects, now_ms - delay_ms, &count);
     *out_result = doc_object();
-    return err == ERR_OK
-               ? doc_object_set(out_result, arena, bytes_of_string("unmatched"), doc_uint(count))
-               : err;
+    TRY(err);
+    return doc_object_set(out_result, arena, bytes_of_string("unmatched"), doc_uint(count));
 }
 
 static enum err explain(enum err err, const struct history_query *history_query,
@@ -406,11 +385,11 @@ static enum err find_range(const struct query_question *question, const struct h
     } else if (err != ERR_OK) {
         return err;
     }
-    err = find_revision(query, question->to, now_ms, out_to, error);
-    if (err == ERR_OK && *out_to != 0 && *out_to < *out_from) {
+    TRY(find_revision(query, question->to, now_ms, out_to, error));
+    if (*out_to != 0 && *out_to < *out_from) {
         return error_set(error, ERR_INVALID, "the end of the range is before its start");
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Revisions; 0 stands for the oldest and the latest. */
@@ -423,16 +402,12 @@ static enum err find_release(const struct query_question *question, struct query
     uint64_t *out_from, uint64_t *out_to, struct error *error)
 {
     struct release_reference reference = {0};
-    enum err err = parse_release(question, &reference, error);
 
-    if (err == ERR_OK) {
-        err = release_finder_resolve(&releases->finder, &reference, &releases->only, error);
-    }
-    if (err == ERR_OK) {
-        *out_from = releases->only->is_truncated ? 0 : releases->only->first - 1;
-        *out_to = releases->only->last;
-    }
-    return err;
+    TRY(parse_release(question, &reference, error));
+    TRY(release_finder_resolve(&releases->finder, &reference, &releases->only, error));
+    *out_from = releases->only->is_truncated ? 0 : releases->only->first - 1;
+    *out_to = releases->only->last;
+    return ERR_OK;
 }
 
 static enum err add_release(const struct history_query *query, const struct query_subject *subject,
@@ -505,7 +480,8 @@ static enum err add_caveats(const struct history_query *query,
         start.time_ms > now_ms) {
         add_omission(&tree, answer, "future", "the start time is in the future");
     }
-    return err != ERR_OK ? err : tree.err;
+    TRY(err);
+    return tree.err;
 }
 
 static enum err run_verb(const struct query_question *question, const struct history_query *query,

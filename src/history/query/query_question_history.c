@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "history/query/change_search.h"
 #include "history/query/query_history.h"
 #include "schema/history/history_field.h"
@@ -59,12 +60,9 @@ static enum err read_revision(const struct query_question *question, const struc
         return error_set(
             error, err, "revision %.*s does not exist yet", TEXT_OF(question->revision));
     }
-    if (err == ERR_OK) {
-        err = past_log_read_to(log, point.index, point.index, on_entry, history);
-    }
-    return err == ERR_OK && (when.revision <= history->after || when.revision > history->to)
-               ? ERR_GONE
-               : err;
+    TRY(err);
+    TRY(past_log_read_to(log, point.index, point.index, on_entry, history));
+    return when.revision <= history->after || when.revision > history->to ? ERR_GONE : ERR_OK;
 }
 
 /* Fix the end before the walk, so that a query from there on misses no change. */
@@ -102,15 +100,12 @@ static enum err set_oldest(const struct past_log *log, struct tree *tree, struct
     struct past_point point;
     struct doc oldest = doc_object();
     char time[TIMESTAMP_SIZE + 1];
-    enum err err = log->ops->get_floor(log->archive, &kept);
 
-    if (err != ERR_OK || kept.index <= 1) {
-        return err;
+    TRY(log->ops->get_floor(log->archive, &kept));
+    if (kept.index <= 1) {
+        return ERR_OK;
     }
-    err = past_oldest(log, &point);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_oldest(log, &point));
     timestamp_write(point.time_ms < TIMESTAMP_MS_MAX ? point.time_ms : TIMESTAMP_MS_MAX, time);
     SET_FIELD(tree, &oldest, HistoryPoint.revision, doc_uint(point.revision));
     SET_FIELD(tree, &oldest, HistoryPoint.time, tree_copy_text(tree, bytes_of_string(time)));
@@ -179,26 +174,20 @@ enum err query_question_run_history(const struct query_question *question,
     const struct past_log *log = history_query->log;
     struct tree tree = {.arena = arena};
     struct doc range = doc_object();
-    enum err err = read_filters(question, history, arena, error);
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK && (question->revision.size > 0 || text_is(question->range, "true"))) {
+    TRY(read_filters(question, history, arena, error));
+    if (question->revision.size > 0 || text_is(question->range, "true")) {
         err = question->revision.size > 0 ? read_revision(question, log, history, error)
                                           : find_end(log, history);
         SET_FIELD(&tree, &range, HistoryRange.after, doc_uint(history->after));
         SET_FIELD(&tree, &range, HistoryRange.to, doc_uint(history->to));
     }
-    if (err == ERR_OK) {
-        err = read_page(question->page, history, error);
-    }
-    if (err == ERR_OK) {
-        err = query_history_run(history_query, history, arena, out_result);
-    }
-    if (err == ERR_OK && question->revision.size > 0 &&
-        history->to == (uint64_t)GET_INT(&range, HistoryRange.to)) {
-        err = set_complete(history_query, history, &tree, out_result);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(err);
+    TRY(read_page(question->page, history, error));
+    TRY(query_history_run(history_query, history, arena, out_result));
+    if (question->revision.size > 0 && history->to == (uint64_t)GET_INT(&range, HistoryRange.to)) {
+        TRY(set_complete(history_query, history, &tree, out_result));
     }
     if (range.count > 0) {
         SET_FIELD(&tree, out_result, HistoryResult.range, range);
@@ -206,7 +195,8 @@ enum err query_question_run_history(const struct query_question *question,
     if (question->grep.size > 0 || question->selector.size > 0) {
         SET_FIELD(&tree, out_result, HistoryResult.filtered, doc_bool(true));
     }
-    return tree.err == ERR_OK && history->after == 0 && !GET_BOOL(out_result, HistoryResult.more)
+    TRY(tree.err);
+    return history->after == 0 && !GET_BOOL(out_result, HistoryResult.more)
                ? set_oldest(log, &tree, out_result)
-               : tree.err;
+               : ERR_OK;
 }

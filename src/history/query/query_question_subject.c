@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
 
@@ -20,14 +21,14 @@ static enum err find(
 {
     AUTO(view_release) struct view *view = NULL;
     struct past_point point;
-    enum err err = history_query->has_state
-                       ? ERR_OK
-                       : past_view(history_query->log, &(struct when){.time_ms = UINT64_MAX},
-                             &(struct past_scope){.key = key}, &view, &point);
+    enum err err;
 
-    if (err != ERR_OK ||
-        object_map_get(view_map(view != NULL ? view : history_query->types), key) != NULL) {
-        return err;
+    if (!history_query->has_state) {
+        TRY(past_view(history_query->log, &(struct when){.time_ms = UINT64_MAX},
+            &(struct past_scope){.key = key}, &view, &point));
+    }
+    if (object_map_get(view_map(view != NULL ? view : history_query->types), key) != NULL) {
+        return ERR_OK;
     }
     err = past_changes(history_query->log,
         &(struct past_walk){.scope = *scope, .is_newest_first = true, .on_change = on_change});

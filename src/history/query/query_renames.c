@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/diff/field_hunks.h"
 #include "history/diff/renames.h"
 #include "history/query/erased_versions.h"
@@ -84,18 +85,15 @@ static enum err describe(const struct history_query *query, struct tree *tree, u
     struct tree work = {.arena = &scratch};
     struct doc result = doc_object(), renamed;
     struct diff diff;
-    enum err err = read_version(&old, object, rename->from, start != 0 ? start : created);
 
-    if (err == ERR_OK && old.object != NULL) {
-        err = read_version(&new, object, rename->to, created);
+    TRY(read_version(&old, object, rename->from, start != 0 ? start : created));
+    if (old.object != NULL) {
+        TRY(read_version(&new, object, rename->to, created));
     }
-    if (err != ERR_OK || new.object == NULL) {
-        return err;
+    if (new.object == NULL) {
+        return ERR_OK;
     }
-    err = query_compare(query, &work, old.object, new.object, 0, &diff);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(query_compare(query, &work, old.object, new.object, 0, &diff));
     diff_put_metadata_last(&work, &diff);
     renames_describe(&work, rename, &diff, &result);
     if (rename->is_shown && (query->flags & QUERY_HUNKS)) {
@@ -105,11 +103,9 @@ static enum err describe(const struct history_query *query, struct tree *tree, u
     if (work.err != ERR_OK || !rename->is_shown) {
         return work.err;
     }
-    err = doc_copy(GET(&result, Change.renamed), tree->arena, &renamed);
-    if (err == ERR_OK) {
-        SET_FIELD(tree, item, Change.renamed, renamed);
-    }
-    return err != ERR_OK ? err : tree->err;
+    TRY(doc_copy(GET(&result, Change.renamed), tree->arena, &renamed));
+    SET_FIELD(tree, item, Change.renamed, renamed);
+    return tree->err;
 }
 
 static struct bytes scope_of(struct tree *work, uint64_t start, const struct doc *item)
@@ -157,7 +153,9 @@ void query_renames_mark(
             renames_add(&renames, &work, scope_of(&work, start, item), GET(item, Change.fields));
         }
     }
-    tree->err = tree->err != ERR_OK ? tree->err : work.err;
+    if (tree->err == ERR_OK) {
+        tree->err = work.err;
+    }
     for (uint32_t i = 0; renames.count > 0 && tree->err == ERR_OK && i < items->count; i++) {
         struct doc *item = &items->elements[i];
         struct rename *rename =

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/query/endpoint_edits.h"
 #include "history/query/query_deletion.h"
 #include "history/replay/entries/command_body.h"
@@ -314,7 +315,6 @@ static enum err on_change(void *data, const struct past_change *change)
     struct history_query history_query = *chain->history_query;
     const char *end;
     struct doc step;
-    enum err err;
 
     if (change->index < chain->index) {
         return ERR_CANCELED;
@@ -331,9 +331,9 @@ static enum err on_change(void *data, const struct past_change *change)
         chain->is_hidden = true;
         return ERR_OK;
     }
-    err = query_describe(&history_query, chain->tree, &chain->scratch, change, &step);
-    if (err != ERR_OK || step.type == DOC_NULL) {
-        return err;
+    TRY(query_describe(&history_query, chain->tree, &chain->scratch, change, &step));
+    if (step.type == DOC_NULL) {
+        return ERR_OK;
     }
     end = follow(chain, change, &step);
     if (chain->is_inferred) {
@@ -344,7 +344,8 @@ static enum err on_change(void *data, const struct past_change *change)
     }
     tree_append(chain->tree, &chain->steps, step);
     chain->is_found = true;
-    return chain->tree->err == ERR_OK ? ERR_CANCELED : chain->tree->err;
+    TRY(chain->tree->err);
+    return ERR_CANCELED;
 }
 
 /* -- The chain --------------------------------------------------------------------------------- */
@@ -440,8 +441,9 @@ enum err query_why_run_cached(const struct history_query *history_query,
         err = visit_target(&chain);
     }
     arena_deinit(&chain.scratch);
-    if (err != ERR_OK || chain.steps.count == 0) {
-        return err != ERR_OK ? err : ERR_NOT_FOUND;
+    TRY(err);
+    if (chain.steps.count == 0) {
+        return ERR_NOT_FOUND;
     }
     qsort(chain.steps.elements, chain.steps.count, sizeof *chain.steps.elements, compare_steps);
     SET_FIELD(&tree, &answer, WhyResult.steps, chain.steps);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/entries/command_body.h"
 #include "security/seal.h"
 
@@ -42,11 +43,8 @@ void entry_filter_deinit(struct entry_filter *filter)
 enum err entry_filter_watch(struct entry_filter *filter, struct bytes key)
 {
     struct object_key parts;
-    enum err err = object_key_decode(key, &parts);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(key, &parts));
     filter->name_sizes |= UINT64_C(1) << parts.name.size % 64;
     return value_set_add(&filter->names, parts.name);
 }

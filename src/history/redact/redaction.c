@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/try.h"
 #include "history/redact/redaction_impl.h"
 #include "history/replay/entries/redacted.h"
 
@@ -52,12 +53,8 @@ static enum err leave_out_live(struct redaction *redaction)
     const uint32_t before = redaction->kept.values.count;
 
     for (size_t i = 0; i < redaction->copies.size / sizeof *copies; i++) {
-        enum err err = copies[i].place == REDACTION_LIVE
-                           ? value_set_add(&redaction->kept, copies[i].key)
-                           : ERR_OK;
-
-        if (err != ERR_OK) {
-            return err;
+        if (copies[i].place == REDACTION_LIVE) {
+            TRY(value_set_add(&redaction->kept, copies[i].key));
         }
     }
     return redaction->kept.values.count == before ? ERR_OK : scan_anew(redaction);

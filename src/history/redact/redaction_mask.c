@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "history/replay/entries/redacted.h"
 
@@ -81,35 +82,24 @@ static bool replace_inside(struct masker *masker)
 static enum err add_field(struct masker *masker)
 {
     struct buffer *path = &masker->text;
-    enum err err;
 
     if (masker->count++ >= FIELDS_SHOWN) {
         return masker->count == FIELDS_SHOWN + 1 ? buffer_append(&masker->fields, ", ...", 5)
                                                  : ERR_OK;
     }
     buffer_clear(path);
-    err = string_walk_path(&masker->walk, path);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(string_walk_path(&masker->walk, path));
     if (!redaction_may_show(masker->pass->redaction, buffer_bytes(path))) {
         buffer_clear(path);
-        err = buffer_append_texts(path, (const char *[]){"(a key or item name)", NULL});
+        TRY(buffer_append_texts(path, (const char *[]){"(a key or item name)", NULL}));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(&masker->fields, ", ", masker->count > 1 ? 2 : 0);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(&masker->fields, ", ", masker->count > 1 ? 2 : 0));
     return buffer_append(&masker->fields, path->base, path->size);
 }
 
 static enum err replace(struct masker *masker, struct pack_writer *writer)
 {
     const struct string_walk *walk = &masker->walk;
-    enum err err;
 
     if (replace_inside(masker)) {
         pack_write_str(writer, buffer_bytes(&masker->text));
@@ -119,8 +109,8 @@ static enum err replace(struct masker *masker, struct pack_writer *writer)
         tombstone_write_placeholder(walk, writer);
     }
     masker->masking->has_key |= walk->is_key;
-    err = tombstone_add_string(walk, &masker->strings);
-    return err == ERR_OK ? add_field(masker) : err;
+    TRY(tombstone_add_string(walk, &masker->strings));
+    return add_field(masker);
 }
 
 static bool keep(struct arena *arena, const struct buffer *buffer, struct bytes *out_kept)
@@ -146,23 +136,22 @@ enum err redaction_mask(
         .text.size_max = REDACTION_SIZE_MAX};
     struct pack_writer writer;
     size_t copied = 0;
-    enum err err = ERR_OK;
 
     pack_writer_init(&writer, &masker.masked);
     string_walk_init(&masker.walk, packed);
-    while (err == ERR_OK && string_walk_next(&masker.walk)) {
+    while (string_walk_next(&masker.walk)) {
         if (has_value(&masker)) {
             size_t at = (size_t)(masker.walk.packed.base - packed.base);
 
             CHECK(at >= copied);
             pack_write_raw(&writer, bytes_of(packed.base + copied, at - copied));
             copied = masker.walk.reader.at;
-            err = replace(&masker, &writer);
+            TRY(replace(&masker, &writer));
         }
     }
-    err = err == ERR_OK ? pack_reader_result(&masker.walk.reader) : err;
-    if (err != ERR_OK || masker.count == 0) {
-        return err;
+    TRY(pack_reader_result(&masker.walk.reader));
+    if (masker.count == 0) {
+        return ERR_OK;
     }
     pack_write_raw(&writer, bytes_of(packed.base + copied, packed.size - copied));
     return keep(&pass->scratch, &masker.masked, &masking->masked) &&

@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/snapshots/snapshot_store.h"
 #include "schema/field/field.h"
 #include "writer/secret.h"
@@ -42,9 +43,7 @@ enum err redaction_pass_catch_up(struct redaction_pass *pass)
     enum err err = skip_to_snapshot(pass);
 
     pass->follows_to = pass->index + NEARBY_ENTRIES;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     return past_log_read_to(pass->redaction->options.log, replay_index(pass->replay) + 1,
         pass->index, apply_entry, pass);
 }
@@ -53,16 +52,15 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
 {
     struct redaction_pass *pass = data;
     const bool is_exhaustive = pass->redaction->options.is_exhaustive;
-    enum err err = ERR_OK;
 
     pass->index = entry->index;
     change_list_clear(&pass->changes);
     if ((is_exhaustive || entry->index <= pass->follows_to) &&
         entry->index > replay_index(pass->replay)) {
-        err = apply_entry(pass, entry);
+        TRY(apply_entry(pass, entry));
     }
-    if (err != ERR_OK || (!is_exhaustive && entry_filter_rules_out(&pass->filter, entry))) {
-        return err;
+    if (!is_exhaustive && entry_filter_rules_out(&pass->filter, entry)) {
+        return ERR_OK;
     }
     arena_reset(&pass->scratch);
     return pass->on_entry(pass, entry);
@@ -75,11 +73,11 @@ static enum err init_filter(struct redaction_pass *pass)
         .mode = redaction_is_specific(redaction) ? VALUE_SET_WORD : VALUE_SET_WHOLE,
         .gunzip = redaction->options.gunzip,
         .cache = redaction->cache};
-    enum err err = entry_filter_init(&pass->filter, &search);
 
-    return err == ERR_OK && redaction->options.key.size > 0
+    TRY(entry_filter_init(&pass->filter, &search));
+    return redaction->options.key.size > 0
                ? entry_filter_watch(&pass->filter, redaction->options.key)
-               : err;
+               : ERR_OK;
 }
 
 static enum err visit_oldest(struct redaction_pass *pass)
@@ -87,14 +85,13 @@ static enum err visit_oldest(struct redaction_pass *pass)
     AUTO(view_release) struct view *view = replay_view(pass->replay);
     struct object_map_cursor cursor;
     const struct object *object;
-    enum err err = ERR_OK;
 
     object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
-    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+    while ((object = object_map_next(&cursor)) != NULL) {
         arena_reset(&pass->scratch);
-        err = pass->on_oldest(pass, object);
+        TRY(pass->on_oldest(pass, object));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err redaction_pass_run(struct redaction_pass *pass)
@@ -105,25 +102,15 @@ enum err redaction_pass_run(struct redaction_pass *pass)
     enum err err = log->ops->get_floor(log->archive, &floor);
 
     arena_init(&pass->scratch, REDACTION_SIZE_MAX);
-    if (err == ERR_OK) {
-        err = init_filter(pass);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(init_filter(pass));
     pass->first = floor.index > 0 ? floor.index : 1;
-    err = replay_find_base(log, &base);
-    if (err != ERR_OK) {
-        return err;
+    TRY(replay_find_base(log, &base));
+    if (base == 0 && pass->first > 1) {
+        return ERR_GONE;
     }
-    err = base == 0 && pass->first > 1 ? ERR_GONE : replay_begin(log, base, &pass->replay);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = visit_oldest(pass);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(replay_begin(log, base, &pass->replay));
+    TRY(visit_oldest(pass));
     return past_log_read(log, pass->first, on_entry_read, pass);
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/entries/redacted.h"
 #include "log/purge.h"
 #include "state/mirror.h"
@@ -148,9 +149,9 @@ static enum err add_bare_entry(struct scan *scan, enum redaction_copy_kind place
         .remains = bytes_of(no_operations, 1),
         .has_body = true,
         .is_last = place == REDACTION_EARLIER};
-    enum err err = report(scan, (struct redaction_copy){.place = place});
 
-    return err == ERR_OK ? add_entry(scan, entry) : err;
+    TRY(report(scan, (struct redaction_copy){.place = place}));
+    return add_entry(scan, entry);
 }
 
 /* -- Objects ----------------------------------------------------------------------------------- */
@@ -174,33 +175,22 @@ static enum err mask_object(struct scan *scan, struct bytes key, const uint8_t *
 
     *out_masking = (struct redaction_masking){
         .uid = uid, .is_outside = !is_erasable && !redaction_is_specific(redaction)};
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = redaction_mask(&scan->pass, packed, out_masking);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(redaction_mask(&scan->pass, packed, out_masking));
     /* Internal objects hold encrypted keys. They are not Secret values, so do not report them as
      * unsearched. */
     if (out_masking->is_partial && !out_masking->is_outside &&
         !text_is(parts.group, "reckon.dev")) {
-        err = report_once(scan, REDACTION_UNSEARCHED, key);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(report_once(scan, REDACTION_UNSEARCHED, key));
     }
     if (!redaction_may_show(redaction, key)) {
-        err = report_once(scan, REDACTION_PERMANENT, key);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(report_once(scan, REDACTION_PERMANENT, key));
     }
     if (!is_erasable && out_masking->masked.size > 0) {
         *out_masking = (struct redaction_masking){0};
-        err = report_once(scan, REDACTION_OUTSIDE, key);
+        TRY(report_once(scan, REDACTION_OUTSIDE, key));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Record that from `revision` on the object is `after`, or deleted if that is NULL. */
@@ -255,21 +245,19 @@ static enum err on_oldest(struct redaction_pass *pass, const struct object *obje
 {
     struct scan *scan = (struct scan *)(void *)pass;
     struct redaction_masking masking;
-    enum err err =
-        track(scan, object_key_encoded(object), object, object_revision(object), &masking);
-    const struct redaction_options *options = &pass->redaction->options;
+    const struct redaction_options *options;
 
-    if (err == ERR_OK && masking.masked.size > 0 && options->fields.size > 0 &&
-        !pass->redaction->is_backup && options->has_replacements &&
-        bytes_are_equal(object_key_encoded(object), options->key)) {
+    TRY(track(scan, object_key_encoded(object), object, object_revision(object), &masking));
+    options = &pass->redaction->options;
+    if (masking.masked.size > 0 && options->fields.size > 0 && !pass->redaction->is_backup &&
+        options->has_replacements && bytes_are_equal(object_key_encoded(object), options->key)) {
         split_source_mask(scan, map_get(&scan->holders, options->key));
     }
-    return err == ERR_OK && masking.masked.size > 0
-               ? report(scan, (struct redaction_copy){.place = REDACTION_OLDEST,
-                                  .key = object_key_encoded(object),
-                                  .fields = masking.fields,
-                                  .revision = object_revision(object)})
-               : err;
+    return masking.masked.size > 0 ? report(scan, (struct redaction_copy){.place = REDACTION_OLDEST,
+                                                      .key = object_key_encoded(object),
+                                                      .fields = masking.fields,
+                                                      .revision = object_revision(object)})
+                                   : ERR_OK;
 }
 
 /* -- Commands ---------------------------------------------------------------------------------- */
@@ -299,17 +287,15 @@ static enum err mask_operation(
     const struct holder *holder;
     bool is_replayed = scan->index == replay_index(scan->pass.replay);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     holder = map_get(&scan->holders, key);
-    err = mask_object(scan, key, find_uid(scan, operation, key), operation->payload, &payload);
-    if (err == ERR_OK && change != NULL &&
+    TRY(mask_object(scan, key, find_uid(scan, operation, key), operation->payload, &payload));
+    if (change != NULL &&
         (payload.masked.size > 0 || (holder != NULL && holder->mask.strings.size > 0))) {
-        err = track(scan, key, change->after, change->revision, &after);
+        TRY(track(scan, key, change->after, change->revision, &after));
     }
-    if (err != ERR_OK || payload.masked.size == 0) {
-        return err;
+    if (payload.masked.size == 0) {
+        return ERR_OK;
     }
     *is_masked = true;
     operation->payload = payload.masked;
@@ -332,21 +318,11 @@ static enum err make_replacement(
 {
     const struct operation *operations = (const void *)scan->operations.base;
     struct buffer *body = &scan->replacement;
-    enum err err;
 
     buffer_clear(body);
-    err = command_encode(operations, (uint32_t)(scan->operations.size / sizeof *operations), body);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(body, guards.base, guards.size);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(body, origin.base, origin.size);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(command_encode(operations, (uint32_t)(scan->operations.size / sizeof *operations), body));
+    TRY(buffer_append(body, guards.base, guards.size));
+    TRY(buffer_append(body, origin.base, origin.size));
     return command_body_make_replacement(buffer_bytes(body), out);
 }
 
@@ -354,17 +330,16 @@ static enum err replace_command(struct scan *scan, const struct command_body *bo
     struct bytes guards, struct bytes origin, struct redaction_entry entry)
 {
     AUTO(buffer_deinit) struct buffer remains = {.size_max = COMMAND_WHOLE_MAX};
-    enum err err = ERR_OK;
 
     entry.is_stripped = !scan->pass.redaction->options.has_replacements ||
                         make_replacement(scan, guards, origin, &remains) != ERR_OK ||
                         remains.size > REMAINS_MAX;
     if (entry.is_stripped) {
         buffer_clear(&remains);
-        err = command_body_strip(body, &remains);
+        TRY(command_body_strip(body, &remains));
     }
     entry.remains = buffer_bytes(&remains);
-    return err == ERR_OK ? add_entry(scan, entry) : err;
+    return add_entry(scan, entry);
 }
 
 static bool has_erasable(const struct scan *scan)
@@ -389,33 +364,27 @@ static enum err scan_command(struct scan *scan, const struct command_body *body,
     struct command_reader reader;
     struct operation operation;
     bool is_masked = false;
-    enum err err = ERR_OK;
 
     buffer_clear(&scan->operations);
     command_body_read(body, &reader);
-    for (uint32_t i = 0; err == ERR_OK && command_reader_next(&reader, &operation); i++) {
-        err = mask_operation(
-            scan, &operation, i < changes->count ? &changes->items[i] : NULL, &is_masked);
-        if (err == ERR_OK) {
-            err = buffer_append(&scan->operations, &operation, sizeof operation);
-        }
-    }
-    if (err != ERR_OK) {
-        return err;
+    for (uint32_t i = 0; command_reader_next(&reader, &operation); i++) {
+        TRY(mask_operation(
+            scan, &operation, i < changes->count ? &changes->items[i] : NULL, &is_masked));
+        TRY(buffer_append(&scan->operations, &operation, sizeof operation));
     }
     if (command_reader_end(&reader) != ERR_OK) {
         return ERR_MALFORMED;
     }
     if (has_erasable(scan)) {
-        err = redaction_mask(&scan->pass, reader.origin, &origin);
+        TRY(redaction_mask(&scan->pass, reader.origin, &origin));
     }
-    if (err == ERR_OK && origin.masked.size > 0) {
+    if (origin.masked.size > 0) {
         reader.origin = origin.masked;
-        err =
-            report(scan, (struct redaction_copy){.place = REDACTION_REQUEST, .index = entry.index});
+        TRY(report(
+            scan, (struct redaction_copy){.place = REDACTION_REQUEST, .index = entry.index}));
     }
-    if (err != ERR_OK || (!is_masked && origin.masked.size == 0)) {
-        return err;
+    if (!is_masked && origin.masked.size == 0) {
+        return ERR_OK;
     }
     return replace_command(scan, body, reader.guards,
         reader.origin.size > 0 ? reader.origin : bytes_of(no_origin, 1), entry);
@@ -458,10 +427,7 @@ static enum err scan_operations(struct scan *scan, const struct archive_entry *e
     if (err == ERR_OK && replay_index(scan->pass.replay) < entry->index &&
         needs_state(scan, &body)) {
         arena_reset(&scan->pass.scratch);
-        err = redaction_pass_catch_up(&scan->pass);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(redaction_pass_catch_up(&scan->pass));
     }
     if (err == ERR_OK) {
         err = scan_command(scan, &body, &scan->pass.changes,
@@ -481,11 +447,9 @@ static enum err scan_operations(struct scan *scan, const struct archive_entry *e
 static enum err scan_dropped(struct scan *scan, uint64_t index, struct bytes remains)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
-    enum err err = redaction_pass_catch_up(&scan->pass);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(redaction_pass_catch_up(&scan->pass));
     command_body_open_stripped(&body, remains);
     err = scan_command(
         scan, &body, &(struct change_list){0}, (struct redaction_entry){.index = index});
@@ -521,22 +485,21 @@ static enum err scan_purge(struct scan *scan, struct bytes body, bool has_taken)
 {
     struct purge purge;
     bool has_value = false, is_superseded[PURGE_MAX] = {0};
-    enum err err = ERR_OK;
 
     if (purge_decode(body, has_taken, &purge) != ERR_OK ||
         purge.indices[purge.count - 1] >= scan->index) {
         return ERR_OK; /* The servers rejected this purge. */
     }
-    for (uint32_t i = 0; err == ERR_OK && i < purge.count; i++) {
-        err = scan_remains(scan, purge.indices[i], purge.taken[i], &is_superseded[i], &has_value);
+    for (uint32_t i = 0; i < purge.count; i++) {
+        TRY(scan_remains(scan, purge.indices[i], purge.taken[i], &is_superseded[i], &has_value));
     }
-    for (uint32_t i = 0; err == ERR_OK && has_value && i < purge.count; i++) {
+    for (uint32_t i = 0; has_value && i < purge.count; i++) {
         if (!is_superseded[i] && find_entry(scan, purge.indices[i]) == NULL) {
-            err = add_entry(scan,
-                (struct redaction_entry){.index = purge.indices[i], .remains = purge.taken[i]});
+            TRY(add_entry(scan,
+                (struct redaction_entry){.index = purge.indices[i], .remains = purge.taken[i]}));
         }
     }
-    return err == ERR_OK && has_value ? add_bare_entry(scan, REDACTION_EARLIER) : err;
+    return has_value ? add_bare_entry(scan, REDACTION_EARLIER) : ERR_OK;
 }
 
 /* Move `out_reader` to the member `key` of an access record; false: it has none. */
@@ -569,29 +532,23 @@ static enum err scan_access(struct scan *scan, const struct actor *actor, struct
     struct redaction_masking masking = {.is_outside = !redaction_is_specific(scan->pass.redaction)};
     struct bytes who = text_format(
         &scan->pass.scratch, "%.*s from %.*s", TEXT_OF(actor->user), TEXT_OF(actor->source));
-    enum err err = redaction_mask(&scan->pass, body, &masking);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(redaction_mask(&scan->pass, body, &masking));
     if (masking.masked.size > 0) {
-        err = masking.is_outside ? report(scan, (struct redaction_copy){.place = REDACTION_OUTSIDE})
-                                 : add_bare_entry(scan, REDACTION_REQUEST);
+        TRY(masking.is_outside ? report(scan, (struct redaction_copy){.place = REDACTION_OUTSIDE})
+                               : add_bare_entry(scan, REDACTION_REQUEST));
     }
-    if (err != ERR_OK || has_failed(body)) {
-        return err;
+    if (has_failed(body)) {
+        return ERR_OK;
     }
     if (scan->has_first && is_fork(body)) {
-        err = report(scan, (struct redaction_copy){.place = REDACTION_FORK, .fields = who});
+        TRY(report(scan, (struct redaction_copy){.place = REDACTION_FORK, .fields = who}));
     }
-    if (err != ERR_OK || !text_begins(actor->agent, "reckon-mirror/") ||
-        value_set_has(&scan->seen, who)) {
-        return err;
+    if (!text_begins(actor->agent, "reckon-mirror/") || value_set_has(&scan->seen, who)) {
+        return ERR_OK;
     }
-    err = value_set_add(&scan->seen, who);
-    return err == ERR_OK
-               ? report(scan, (struct redaction_copy){.place = REDACTION_MIRROR, .fields = who})
-               : err;
+    TRY(value_set_add(&scan->seen, who));
+    return report(scan, (struct redaction_copy){.place = REDACTION_MIRROR, .fields = who});
 }
 
 static enum err on_entry(struct redaction_pass *pass, const struct archive_entry *entry)
@@ -600,7 +557,6 @@ static enum err on_entry(struct redaction_pass *pass, const struct archive_entry
     const size_t round_size = pass->redaction->options.round_size;
     struct bytes body = entry->entry.body;
     struct entry_header header;
-    enum err err = ERR_OK;
 
     if (entry->entry.type != ENTRY_COMMAND) {
         return ERR_OK;
@@ -612,13 +568,13 @@ static enum err on_entry(struct redaction_pass *pass, const struct archive_entry
     scan->time_ms = header.time_ms;
     scan->is_full = round_size > 0 && scan->size >= round_size && scan->entries.count > 0;
     if (!redaction_may_show(pass->redaction, entry->entry.header)) {
-        err = report(scan, (struct redaction_copy){.place = REDACTION_PERMANENT});
+        TRY(report(scan, (struct redaction_copy){.place = REDACTION_PERMANENT}));
     }
-    if (err == ERR_OK && entry->operations > 0 && command_body_is(header.kind)) {
+    if (entry->operations > 0 && command_body_is(header.kind)) {
         return scan_operations(scan, entry, header.kind);
     }
-    if (err != ERR_OK || body.size < ENTRY_SALT_SIZE) {
-        return err;
+    if (body.size < ENTRY_SALT_SIZE) {
+        return ERR_OK;
     }
     body = bytes_of(body.base + ENTRY_SALT_SIZE, body.size - ENTRY_SALT_SIZE);
     if (header.kind == COMMAND_PURGE || header.kind == COMMAND_REDACTION) {
@@ -642,9 +598,9 @@ static enum err scan_stub(struct scan *scan, struct bytes key)
 {
     const struct redaction_options *options = &scan->pass.redaction->options;
     AUTO(object_release) struct object *live = NULL;
-    enum err err = options->read_live(options->data, key, &live);
 
-    return err == ERR_OK && live != NULL ? scan_live(scan, live) : err;
+    TRY(options->read_live(options->data, key, &live));
+    return live != NULL ? scan_live(scan, live) : ERR_OK;
 }
 
 static enum err report_live(struct scan *scan)
@@ -652,25 +608,24 @@ static enum err report_live(struct scan *scan)
     AUTO(view_release) struct view *view = replay_view(scan->pass.replay);
     struct object_map_cursor cursor;
     const struct object *object;
-    enum err err = ERR_OK;
 
     scan->is_full = false;
     scan->index = scan->pass.index;
     scan->pass.redaction->is_mirror = view_is_mirror(view);
     object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
-    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+    while ((object = object_map_next(&cursor)) != NULL) {
         struct bytes key = object_key_encoded(object);
         const struct holder *holder;
 
         /* Objects of later rounds were not tracked, nor values whose entry was purged. */
-        err = redacted_is_stub(object) ? scan_stub(scan, key) : scan_live(scan, object);
+        TRY(redacted_is_stub(object) ? scan_stub(scan, key) : scan_live(scan, object));
         holder = map_get(&scan->holders, key);
-        if (err == ERR_OK && holder != NULL && holder->mask.strings.size > 0) {
-            err = report(scan, (struct redaction_copy){
-                                   .place = REDACTION_LIVE, .key = key, .fields = holder->fields});
+        if (holder != NULL && holder->mask.strings.size > 0) {
+            TRY(report(scan, (struct redaction_copy){
+                                 .place = REDACTION_LIVE, .key = key, .fields = holder->fields}));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* End the masks of the objects that have a value in the last state. */
@@ -680,17 +635,16 @@ static enum err mask_last_state(struct scan *scan)
     uint32_t cursor = 0;
     struct bytes key;
     void *holder;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && map_next(&scan->holders, &cursor, &key, &holder)) {
+    while (map_next(&scan->holders, &cursor, &key, &holder)) {
         struct tombstone_mask mask = ((struct holder *)holder)->mask;
 
         mask.to = view_stat(view)->revision;
         if (mask.strings.size > 0) {
-            err = buffer_append(&scan->pass.redaction->masks, &mask, sizeof mask);
+            TRY(buffer_append(&scan->pass.redaction->masks, &mask, sizeof mask));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err redaction_scan(struct redaction *redaction)
@@ -704,20 +658,15 @@ enum err redaction_scan(struct redaction *redaction)
     uint32_t cursor = 0;
     struct bytes key;
     void *entry;
-    enum err err;
 
     map_init(&scan.holders, seed, MAP_COUNT_MAX);
     map_init(&scan.entries, seed, MAP_COUNT_MAX);
     value_set_init(&scan.seen, REDACTION_SIZE_MAX);
-    err = redaction_pass_run(&scan.pass);
-    if (err == ERR_OK) {
-        err = redaction_pass_catch_up(&scan.pass);
+    TRY(redaction_pass_run(&scan.pass));
+    TRY(redaction_pass_catch_up(&scan.pass));
+    TRY(redaction->is_backup ? mask_last_state(&scan) : report_live(&scan));
+    while (map_next(&scan.entries, &cursor, &key, &entry)) {
+        TRY(buffer_append(&redaction->entries, entry, sizeof(struct redaction_entry)));
     }
-    if (err == ERR_OK) {
-        err = redaction->is_backup ? mask_last_state(&scan) : report_live(&scan);
-    }
-    while (err == ERR_OK && map_next(&scan.entries, &cursor, &key, &entry)) {
-        err = buffer_append(&redaction->entries, entry, sizeof(struct redaction_entry));
-    }
-    return err;
+    return ERR_OK;
 }

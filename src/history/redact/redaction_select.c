@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/entries/redacted.h"
 
 struct selection {
@@ -89,7 +90,6 @@ static enum err add_value(struct selection *selection, struct value_set *set, st
 {
     struct bytes path = buffer_bytes(&selection->path);
     bool is_secret = selection->key.group.size == 0 && text_is(selection->key.resource, "secrets");
-    enum err err;
 
     buffer_clear(&selection->decoded);
     if (text_is(text, REDACTED_VALUE)) {
@@ -99,9 +99,9 @@ static enum err add_value(struct selection *selection, struct value_set *set, st
         base64_decode(text, &selection->decoded) == ERR_OK) {
         text = buffer_bytes(&selection->decoded);
     }
-    err = value_set_add(set, text);
-    if (err != ERR_OK || !drop_suffix(&text, bytes_of_string("\n"))) {
-        return err;
+    TRY(value_set_add(set, text));
+    if (!drop_suffix(&text, bytes_of_string("\n"))) {
+        return ERR_OK;
     }
     (void)drop_suffix(&text, bytes_of_string("\r"));
     return value_set_add(set, text);
@@ -112,25 +112,25 @@ static enum err add_values(
 {
     bool has_fields = selection->pass.redaction->options.fields.size > 0;
     struct string_walk walk;
-    enum err err = ERR_OK;
 
     string_walk_init(&walk, object_body(object));
-    while (err == ERR_OK && string_walk_next(&walk)) {
+    while (string_walk_next(&walk)) {
         struct bytes path, text;
 
         buffer_clear(&selection->path);
-        err = walk.is_key ? ERR_OK : string_walk_path(&walk, &selection->path);
+        if (!walk.is_key) {
+            TRY(string_walk_path(&walk, &selection->path));
+        }
         path = buffer_bytes(&selection->path);
-        if (err == ERR_OK && !walk.is_key &&
-            (has_fields ? is_named(selection, path)
-                        : set == &selection->current || is_user_data(path))) {
+        if (!walk.is_key && (has_fields ? is_named(selection, path)
+                                        : set == &selection->current || is_user_data(path))) {
             /* If it cannot be decrypted, search for the ciphertext, which is the same in all
              * versions. */
             (void)redaction_pass_open(&selection->pass, &walk, object_uid(object), &text);
-            err = add_value(selection, set, text);
+            TRY(add_value(selection, set, text));
         }
     }
-    return err == ERR_OK ? pack_reader_result(&walk.reader) : err;
+    return pack_reader_result(&walk.reader);
 }
 
 static enum err on_version(struct redaction_pass *pass, const struct object *object)
@@ -171,17 +171,17 @@ static enum err on_entry(struct redaction_pass *pass, const struct archive_entry
 {
     const struct selection *selection = (struct selection *)(void *)pass;
     const uint32_t before = selection->past.values.count;
-    enum err err =
-        may_change(entry, pass->redaction->options.key) ? redaction_pass_catch_up(pass) : ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < pass->changes.count; i++) {
-        err = on_version(pass, pass->changes.items[i].after);
+    if (may_change(entry, pass->redaction->options.key)) {
+        TRY(redaction_pass_catch_up(pass));
     }
-    if (err == ERR_OK && selection->past.values.count > before &&
-        redaction_is_specific(pass->redaction)) {
-        err = buffer_append(&pass->redaction->sources, &entry->index, sizeof entry->index);
+    for (uint32_t i = 0; i < pass->changes.count; i++) {
+        TRY(on_version(pass, pass->changes.items[i].after));
     }
-    return err;
+    if (selection->past.values.count > before && redaction_is_specific(pass->redaction)) {
+        TRY(buffer_append(&pass->redaction->sources, &entry->index, sizeof entry->index));
+    }
+    return ERR_OK;
 }
 
 static enum err check_fields(const struct selection *selection, struct error *error)
@@ -215,15 +215,14 @@ static enum err take_past(struct selection *selection, bool skips_current)
     uint32_t cursor = 0;
     struct bytes value;
     void *unused;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && map_next(&selection->past.values, &cursor, &value, &unused)) {
+    while (map_next(&selection->past.values, &cursor, &value, &unused)) {
         if (!(skips_current && value_set_has(&selection->current, value)) &&
             (redaction_is_specific(redaction) || !is_in_name(selection, value))) {
-            err = value_set_add(&redaction->values, value);
+            TRY(value_set_add(&redaction->values, value));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err choose(struct selection *selection, struct error *error)
@@ -235,16 +234,11 @@ static enum err choose(struct selection *selection, struct error *error)
 
     redaction->has_current = has_fields && skips_current && redaction->values.values.count > 0 &&
                              selection->current.values.count > 0;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (has_fields && redaction->values.values.count == 0 && !redaction->is_backup) {
         /* The fields have no former values, so select the current ones. The plan will report them
          * as still live. */
-        err = take_past(selection, false);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(take_past(selection, false));
     }
     return redaction->values.values.count == 0
                ? error_set(error, ERR_NOT_FOUND,
@@ -266,30 +260,16 @@ enum err redaction_select(struct redaction *redaction, struct error *error)
 
     value_set_init(&selection.past, REDACTION_SIZE_MAX);
     value_set_init(&selection.current, REDACTION_SIZE_MAX);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = redaction_pass_run(&selection.pass);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(redaction_pass_run(&selection.pass));
     if (!selection.has_version) {
         return error_set(error, ERR_NOT_FOUND, "the log has no version of the object%s",
             options->to != 0 ? " up to that revision" : "");
     }
-    err = check_fields(&selection, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = options->read_live(options->data, options->key, &live);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_fields(&selection, error));
+    TRY(options->read_live(options->data, options->key, &live));
     if (live != NULL) {
-        err = add_values(&selection, live, &selection.current);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(add_values(&selection, live, &selection.current));
     }
     return choose(&selection, error);
 }

@@ -2,6 +2,7 @@
 #include "history/redact/snapshot_redactor.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/redact/snapshot_redactor_purge.h"
 #include "history/redact/tombstone.h"
 #include "history/replay/entries/marker.h"
@@ -96,11 +97,7 @@ static enum err apply(const struct tombstone_mask *mask, struct object_map *map,
 static enum err read_snapshot(struct partial_replay *partial_replay, const struct past_log *log,
     const struct snapshot_header *head, const struct past_scope *scope)
 {
-    enum err err = partial_replay_init(partial_replay, log, scope, head->index);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(partial_replay_init(partial_replay, log, scope, head->index));
     if (partial_replay->index != head->index) {
         return ERR_GONE;
     }
@@ -112,23 +109,22 @@ static enum err probe_snapshot(const struct past_log *log, const struct snapshot
 {
     const struct past_scope scope = {.key = tombstone->mask.key};
     AUTO(partial_replay_deinit) struct partial_replay partial_replay = {0};
-    enum err err = read_snapshot(&partial_replay, log, head, &scope);
 
-    return err == ERR_OK ? apply(&tombstone->mask, &partial_replay.map, is_hit) : err;
+    TRY(read_snapshot(&partial_replay, log, head, &scope));
+    return apply(&tombstone->mask, &partial_replay.map, is_hit);
 }
 
 static enum err apply_all(const struct tombstones *found, const struct snapshot_header *head,
     struct object_map *map, bool *is_changed)
 {
     const struct tombstone *tombstones = (const struct tombstone *)(void *)found->items.base;
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; err == ERR_OK && i < found->items.size / sizeof *tombstones; i++) {
+    for (size_t i = 0; i < found->items.size / sizeof *tombstones; i++) {
         if (may_apply(&tombstones[i], head)) {
-            err = apply(&tombstones[i].mask, map, is_changed);
+            TRY(apply(&tombstones[i].mask, map, is_changed));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The draft stays empty if the snapshot has nothing to erase. */
@@ -140,14 +136,13 @@ static enum err rewrite_snapshot(struct snapshot_writer_draft *draft, const stru
     AUTO(partial_replay_deinit) struct partial_replay partial_replay = {0};
     AUTO(view_release) struct view *view = NULL;
     bool is_changed = false;
-    enum err err = read_snapshot(&partial_replay, log, head, &all);
+    enum err err;
 
-    if (err == ERR_OK) {
-        is_changed = snapshot_redactor_purge_apply(stubs, &partial_replay.map);
-        err = apply_all(found, head, &partial_replay.map, &is_changed);
-    }
-    if (err != ERR_OK || !is_changed) {
-        return err;
+    TRY(read_snapshot(&partial_replay, log, head, &all));
+    is_changed = snapshot_redactor_purge_apply(stubs, &partial_replay.map);
+    TRY(apply_all(found, head, &partial_replay.map, &is_changed));
+    if (!is_changed) {
+        return ERR_OK;
     }
     view = partial_replay_view(&partial_replay, head->revision);
     err = snapshot_writer_begin(draft, view, head->time_ms);
@@ -160,14 +155,14 @@ static enum err purge_oldest(struct snapshot_writer_draft *draft, const struct p
 {
     AUTO(object_map_deinit) struct object_map stubs = {0};
     bool is_changed = false;
-    enum err err = snapshot_redactor_purge_collect(log, head->index, &stubs);
 
-    if (err != ERR_OK || stubs.count == 0) {
-        return err;
+    TRY(snapshot_redactor_purge_collect(log, head->index, &stubs));
+    if (stubs.count == 0) {
+        return ERR_OK;
     }
     /* Otherwise a stub and a mask could undo each other for ever. */
-    err = apply_all(found, head, &stubs, &is_changed);
-    return err == ERR_OK ? rewrite_snapshot(draft, log, head, found, &stubs) : err;
+    TRY(apply_all(found, head, &stubs, &is_changed));
+    return rewrite_snapshot(draft, log, head, found, &stubs);
 }
 
 /* Find the first snapshot after index `seen`, and collect the tombstones that follow it. */
@@ -175,16 +170,10 @@ static enum err find_tombstones(const struct past_log *log, uint64_t seen,
     struct snapshot_header *out_head, struct tombstones *found)
 {
     uint64_t last = 0;
-    enum err err = seen == 0 ? snapshot_store_first(log, out_head)
-                             : snapshot_store_next(log, seen + 1, out_head);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = past_log_last(log, &last);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(seen == 0 ? snapshot_store_first(log, out_head)
+                  : snapshot_store_next(log, seen + 1, out_head));
+    TRY(past_log_last(log, &last));
     return log_index_store_read(
         log, LOG_INDEX_REDACTION, out_head->index + 1, last, collect, found);
 }
@@ -213,13 +202,10 @@ enum err snapshot_redactor_draft(
     while (err == ERR_OK && count > 0 && head.index < tombstones[count - 1].index) {
         bool is_found = false;
 
-        for (size_t i = 0; err == ERR_OK && i < count && !is_found; i++) {
-            err = may_apply(&tombstones[i], &head)
-                      ? probe_snapshot(log, &head, &tombstones[i], &is_found)
-                      : ERR_OK;
-        }
-        if (err != ERR_OK) {
-            return err;
+        for (size_t i = 0; i < count && !is_found; i++) {
+            if (may_apply(&tombstones[i], &head)) {
+                TRY(probe_snapshot(log, &head, &tombstones[i], &is_found));
+            }
         }
         *seen = head.index;
         if (is_found) {

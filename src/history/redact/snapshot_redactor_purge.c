@@ -2,6 +2,7 @@
 #include "history/redact/snapshot_redactor_purge.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "state/reduce.h"
 
 struct collector {
@@ -51,22 +52,16 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     struct command_reader reader;
     struct operation operation;
     bool is_purged = false;
-    enum err err = ERR_OK;
 
     if (entry->operations == 0 || (!entry->is_purged && collector->stubs->count == 0)) {
         return ERR_OK;
     }
     if (entry->is_purged) { /* A snapshot from after the purge has nothing to erase. */
-        err = redacted_is_superseded(
-            collector->redacted, collector->log, entry->index, collector->index, &is_purged);
+        TRY(redacted_is_superseded(
+            collector->redacted, collector->log, entry->index, collector->index, &is_purged));
     }
-    if (err == ERR_OK) {
-        err = redacted_open(collector->redacted, collector->log, entry,
-            entry_header_kind(entry->entry.header), &body);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(redacted_open(
+        collector->redacted, collector->log, entry, entry_header_kind(entry->entry.header), &body));
     command_body_read(&body, &reader);
     for (uint64_t at = entry->revision; command_reader_next(&reader, &operation); at++) {
         follow(collector->stubs, operation, at, is_purged);
@@ -81,10 +76,10 @@ enum err snapshot_redactor_purge_collect(
     struct collector collector = {
         .log = log, .index = index, .redacted = &redacted, .stubs = stubs};
     struct archive_floor floor;
-    enum err err = log->ops->get_floor(log->archive, &floor);
 
-    if (err != ERR_OK || floor.index <= 1 || floor.index > index) {
-        return err;
+    TRY(log->ops->get_floor(log->archive, &floor));
+    if (floor.index <= 1 || floor.index > index) {
+        return ERR_OK;
     }
     return past_log_read_to(log, floor.index, index, on_entry, &collector);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/try.h"
 
 void string_walk_init(struct string_walk *walk, struct bytes packed)
 {
@@ -128,17 +129,9 @@ enum err string_walk_path(const struct string_walk *walk, struct buffer *out)
             snprintf(number, sizeof number, "%llu", (unsigned long long)frame->seen - 1);
             name = bytes_of_string(number);
         }
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = buffer_append(out, name.base, name.size);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = buffer_append(out, "]", has_brackets);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(err);
+        TRY(buffer_append(out, name.base, name.size));
+        TRY(buffer_append(out, "]", has_brackets));
     }
     return ERR_OK;
 }

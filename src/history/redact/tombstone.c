@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/entries/marker.h"
 #include "history/replay/entries/redacted.h"
 
@@ -79,17 +80,16 @@ enum err tombstone_decode(struct bytes body, tombstone_mask_fn on_mask, void *da
     }
     for (uint32_t left = pack_read_array(&reader, UINT32_MAX); left > 0; left--) {
         struct tombstone_mask mask;
-        enum err err;
 
         pack_read_array_of(&reader, MASK_VALUES);
         mask.key = pack_read_bin(&reader, OBJECT_KEY_SIZE_MAX);
         mask.from = pack_read_uint(&reader, UINT64_MAX);
         mask.to = pack_read_uint(&reader, UINT64_MAX);
         mask.strings = pack_read_bin(&reader, body.size);
-        err = pack_reader_result(&reader) == ERR_OK ? on_mask(data, &mask) : ERR_MALFORMED;
-        if (err != ERR_OK) {
-            return err;
+        if (pack_reader_result(&reader) != ERR_OK) {
+            return ERR_MALFORMED;
         }
+        TRY(on_mask(data, &mask));
     }
     return pack_reader_result(&reader) == ERR_OK ? ERR_OK : ERR_MALFORMED;
 }

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/text_match.h"
+#include "base/try.h"
 #include "history/releases/commit_link.h"
 #include "history/replay/entries/entry_outcome.h"
 #include "history/replay/replay.h"
@@ -116,7 +117,6 @@ static enum err locate_application(
     const struct object *object;
     struct object_key_range range;
     struct view_list list;
-    enum err err;
 
     owner->namespace = key.namespace;
     if (text_begins(user, ACCOUNT_PREFIX)) {
@@ -125,19 +125,19 @@ static enum err locate_application(
         return ERR_OK;
     }
     CHECK(object_key_range_of(key.group, key.resource, VIEW_ALL_NAMESPACES, &range) == ERR_OK);
-    err = read_applications(finder, &range, &view);
-    if (err != ERR_OK || (may_read(finder, key, INT64_MAX) && view_get(view, &key) != NULL)) {
-        return err;
+    TRY(read_applications(finder, &range, &view));
+    if (may_read(finder, key, INT64_MAX) && view_get(view, &key) != NULL) {
+        return ERR_OK;
     }
-    err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(view_list_init(&list, view, &range, bytes_of(NULL, 0), 0));
+    while ((object = view_list_next(&list)) != NULL) {
         if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
             bytes_are_equal(key.name, owner->name) && may_read(finder, key, INT64_MAX)) {
             owner->namespace = key.namespace;
             break;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A Kustomization names a GitRepository, which has the URL. It is read once for each span. */
@@ -162,13 +162,8 @@ static enum err read_source(
     if (other != NULL) {
         release->repository = other->release.repository;
     } else {
-        const enum err err =
-            past_view(finder->query->log, &(struct when){.revision = release->first},
-                &(struct past_scope){.key = found->source}, &view, &point);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(past_view(finder->query->log, &(struct when){.revision = release->first},
+            &(struct past_scope){.key = found->source}, &view, &point));
         if (view_get(view, &key) != NULL) {
             release->repository = commit_link_repository(
                 object_peek_text(view_get(view, &key), "spec", "url"), &finder->arena);
@@ -217,16 +212,15 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
 static enum err read_apply(struct release_finder *finder, uint64_t index, uint64_t revision)
 {
     struct entry_facts facts = {.tree = &(struct tree){.arena = &finder->arena}};
-    enum err err;
 
     if (finder->apply != NULL && revision >= finder->apply->first &&
         revision <= finder->apply->last) {
         return ERR_OK;
     }
     finder->apply = NULL;
-    err = past_log_read_to(finder->query->log, index, index, on_entry, &facts);
-    if (err != ERR_OK || !facts.is_apply) {
-        return err;
+    TRY(past_log_read_to(finder->query->log, index, index, on_entry, &facts));
+    if (!facts.is_apply) {
+        return ERR_OK;
     }
     finder->apply = arena_alloc(&finder->arena, sizeof *finder->apply);
     if (finder->apply == NULL) {
@@ -410,21 +404,17 @@ static enum err check_claim(
 {
     struct found_release *match = NULL;
     struct release_span *span = NULL;
-    enum err err = ERR_OK;
 
     if (!is_installed(search->finder, &claim.owner)) {
         return ERR_OK;
     }
     if (claim.owner.tool == GITOPS_ARGO_CD && claim.owner.namespace.size == 0) {
-        err = locate_application(search->finder, search->author.identity, &claim.owner);
+        TRY(locate_application(search->finder, search->author.identity, &claim.owner));
     }
-    if (err != ERR_OK || !may_search(search->finder, &claim.owner)) {
-        return err;
+    if (!may_search(search->finder, &claim.owner)) {
+        return ERR_OK;
     }
-    err = release_span_find(search->finder, &claim.owner, search->change->index, &span);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(release_span_find(search->finder, &claim.owner, search->change->index, &span));
     for (struct found_release *found = span->newest; found != NULL; found = found->older) {
         if (!contains(search, found, claim.role)) {
             continue;
@@ -455,7 +445,6 @@ static enum err classify(struct search *search, struct release_membership *out)
     const bool is_record =
         tool != GITOPS_NONE && release_is_bookkeeping(change->before, change->after);
     struct object_key key;
-    enum err err = ERR_OK;
 
     if (!is_record && (is_status_update(change) || !may_have_marks(search->object))) {
         return ERR_OK;
@@ -470,10 +459,10 @@ static enum err classify(struct search *search, struct release_membership *out)
                 tool == GITOPS_HELM ? release_helm_record_of(search->object).name : key.name},
             RELEASE_RECORD);
     }
-    for (uint32_t i = 0; err == ERR_OK && i < search->count && out->release == NULL; i++) {
-        err = check_claim(search, search->claims[i], out);
+    for (uint32_t i = 0; i < search->count && out->release == NULL; i++) {
+        TRY(check_claim(search, search->claims[i], out));
     }
-    return err != ERR_OK ? err : search->work.err;
+    return search->work.err;
 }
 
 /* The server allocates a Service's address in the entry that writes the Service. */
@@ -518,10 +507,7 @@ static enum err classify_allocation(struct search *search, struct release_member
         object_key_encode(&key, &encoded) != ERR_OK) {
         return search->work.err;
     }
-    err = past_log_read_to(log, search->change->index, search->change->index, on_entry, &facts);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_log_read_to(log, search->change->index, search->change->index, on_entry, &facts));
     err = past_changes(log, &(struct past_walk){.scope.key = object_key_bytes_of(&encoded),
                                 .after = facts.release.first - 1,
                                 .to = facts.release.last,
@@ -537,10 +523,10 @@ static enum err classify_applied(struct search *search, struct release_membershi
     struct release_finder *finder = search->finder;
     const struct past_change *change = search->change;
     struct object_key key;
-    enum err err = read_apply(finder, change->index, change->revision);
 
-    if (err != ERR_OK || finder->apply == NULL || object_key_decode(change->key, &key) != ERR_OK) {
-        return err;
+    TRY(read_apply(finder, change->index, change->revision));
+    if (finder->apply == NULL || object_key_decode(change->key, &key) != ERR_OK) {
+        return ERR_OK;
     }
     *out = (struct release_membership){.release = finder->apply,
         .role =
@@ -612,15 +598,12 @@ static enum err find_match(struct release_finder *finder, const struct release_o
     const struct release_reference *reference, uint64_t index, struct match *match)
 {
     uint64_t base = 0;
-    enum err err = replay_find_base(finder->query->log, &base);
 
-    for (index = index > base ? index : base + 1; err == ERR_OK && index > base;) {
+    TRY(replay_find_base(finder->query->log, &base));
+    for (index = index > base ? index : base + 1; index > base;) {
         struct release_span *span = NULL;
 
-        err = release_span_find(finder, owner, index, &span);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(release_span_find(finder, owner, index, &span));
         for (struct found_release *found = span->newest; found != NULL; found = found->older) {
             const struct release *release = &found->release;
             const bool is_final = !release->is_repeat || reference->revision != 0;
@@ -638,7 +621,7 @@ static enum err find_match(struct release_finder *finder, const struct release_o
         }
         index = span->after;
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err resolve(struct release_finder *finder, const struct release_reference *reference,
@@ -657,15 +640,17 @@ static enum err resolve(struct release_finder *finder, const struct release_refe
         *out_release = finder->apply;
         return err;
     }
-    err = err == ERR_GONE ? ERR_OK : err; /* The release may have been pending since then. */
-    if (err == ERR_OK && owner.tool == GITOPS_ARGO_CD && owner.namespace.size == 0) {
-        err = locate_application(finder, bytes_of(NULL, 0), &owner);
+    if (err != ERR_GONE) {
+        TRY(err);
+    } /* The release may have been pending since then. */
+    if (owner.tool == GITOPS_ARGO_CD && owner.namespace.size == 0) {
+        TRY(locate_application(finder, bytes_of(NULL, 0), &owner));
     }
-    if (err == ERR_OK && may_search(finder, &owner)) {
-        err = find_match(finder, &owner, reference, point.index, &match);
+    if (may_search(finder, &owner)) {
+        TRY(find_match(finder, &owner, reference, point.index, &match));
     }
-    if (err != ERR_OK || match.found == NULL) {
-        return err;
+    if (match.found == NULL) {
+        return ERR_OK;
     }
     *out_release = &match.found->release;
     return read_source(finder, match.span, match.found);
@@ -675,9 +660,9 @@ static enum err resolve(struct release_finder *finder, const struct release_refe
 static enum err check_apply(struct release_finder *finder, const struct release *release)
 {
     struct release_changes changes = {0};
-    const enum err err = release_finder_changes(finder, release, &changes);
 
-    return err == ERR_OK && changes.count == 0 ? ERR_NOT_FOUND : err;
+    TRY(release_finder_changes(finder, release, &changes));
+    return changes.count == 0 ? ERR_NOT_FOUND : ERR_OK;
 }
 
 enum err release_finder_resolve(struct release_finder *finder,
@@ -702,10 +687,9 @@ enum err release_finder_resolve(struct release_finder *finder,
             reference->namespace.size > 0 ? " in the namespace " : "",
             TEXT_OF(reference->namespace), records[reference->tool]);
     }
-    if (err == ERR_OK) {
-        *out_release = release;
-    }
-    return err;
+    TRY(err);
+    *out_release = release;
+    return ERR_OK;
 }
 
 /* -- The changes of a release ------------------------------------------------------------------ */
@@ -730,14 +714,12 @@ static enum err collect(void *data, const struct past_change *change)
     struct release_membership membership;
     struct release_change item;
     struct object_key key;
-    const enum err err =
-        find_membership(collection->finder, change, collection->release, &membership);
 
-    if (err != ERR_OK || membership.release == NULL ||
-        membership.release->first != collection->release->first ||
+    TRY(find_membership(collection->finder, change, collection->release, &membership));
+    if (membership.release == NULL || membership.release->first != collection->release->first ||
         object_key_decode(change->key, &key) != ERR_OK ||
         registry_kind_of(query->types, &key) == NULL) {
-        return err;
+        return ERR_OK;
     }
     if (query->is_allowed != NULL && !query->is_allowed(query->data, change)) {
         collection->has_hidden |= membership.role != RELEASE_RECORD;
@@ -750,7 +732,8 @@ static enum err collect(void *data, const struct past_change *change)
         .is_verified = membership.is_verified,
         .is_creation = change->before == NULL,
         .is_deletion = is_terminating(change->after)};
-    return tree.err != ERR_OK ? tree.err : buffer_append(&collection->items, &item, sizeof item);
+    TRY(tree.err);
+    return buffer_append(&collection->items, &item, sizeof item);
 }
 
 enum err release_finder_changes(
@@ -774,11 +757,10 @@ enum err release_finder_changes(
         memcpy(&items[count - 1 - i], collection.items.base + i * sizeof *items, sizeof *items);
     }
     buffer_deinit(&collection.items);
-    if (err == ERR_OK && items == NULL && count > 0) {
-        err = ERR_NO_MEMORY;
+    TRY(err);
+    if (items == NULL && count > 0) {
+        return ERR_NO_MEMORY;
     }
-    if (err == ERR_OK) {
-        *out = (struct release_changes){items, count, collection.has_hidden};
-    }
-    return err;
+    *out = (struct release_changes){items, count, collection.has_hidden};
+    return ERR_OK;
 }

@@ -9,6 +9,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/replay/partial_replay.h"
 #include "history/replay/replay.h"
 
@@ -89,30 +90,30 @@ static void resume(struct loader *loader, struct object *record, void *data)
 static enum err find_start(struct loader *loader, uint64_t index)
 {
     uint64_t base = 0;
-    enum err err = replay_find_base(&loader->log, &base);
+    enum err err;
 
-    while (err == ERR_OK) {
+    TRY(replay_find_base(&loader->log, &base));
+    for (;;) {
         struct when pending = {.revision = UINT64_MAX};
         struct past_point point = {0};
 
         partial_replay_deinit(&loader->replay);
-        err = partial_replay_init(
-            &loader->replay, &loader->log, loader->scopes, index > base ? index - 1 : base);
-        if (err == ERR_OK) {
-            err = partial_replay_complete(&loader->replay);
-        }
-        if (err != ERR_OK || loader->replay.index <= base) {
-            return err;
+        TRY(partial_replay_init(
+            &loader->replay, &loader->log, loader->scopes, index > base ? index - 1 : base));
+        TRY(partial_replay_complete(&loader->replay));
+        if (loader->replay.index <= base) {
+            return ERR_OK;
         }
         visit_pending(loader, lower_revision, &pending.revision);
         if (pending.revision == UINT64_MAX) {
             return ERR_OK;
         }
         err = past_find(&loader->log, &pending, &point);
-        err = err == ERR_GONE ? ERR_OK : err;
+        if (err != ERR_GONE) {
+            TRY(err);
+        }
         index = point.index < loader->replay.index ? point.index : loader->replay.index;
     }
-    return err;
 }
 
 static bool is_waiting(const struct release_reader *reader)
@@ -139,9 +140,8 @@ static enum err on_entry(
         arena_reset(&loader->scratch);
         release_reader_add(reader, &change);
     }
-    if (reader->kept.err != ERR_OK || reader->work.err != ERR_OK) {
-        return reader->kept.err != ERR_OK ? reader->kept.err : reader->work.err;
-    }
+    TRY(reader->kept.err);
+    TRY(reader->work.err);
     return reader->is_beyond && !is_waiting(reader) ? ERR_CANCELED : ERR_OK;
 }
 
@@ -164,10 +164,7 @@ static enum err load(
         return ERR_OK;
     }
     loader.log = past_log_for_scan(finder->query->log, &loader.cache);
-    err = find_start(&loader, span->last);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_start(&loader, span->last));
     span->after = loader.replay.index;
     visit_pending(&loader, resume, NULL);
     err = partial_replay_advance(&loader.replay, finder->outcomes, span->last, on_entry, &loader);
@@ -181,7 +178,8 @@ static enum err load(
     if (err != ERR_OK && err != ERR_CANCELED) {
         return err;
     }
-    return reader->kept.err != ERR_OK ? reader->kept.err : reader->work.err;
+    TRY(reader->kept.err);
+    return reader->work.err;
 }
 
 struct timeline {
@@ -216,11 +214,8 @@ enum err release_span_find(struct release_finder *finder, const struct release_o
 {
     struct timeline *timeline = NULL;
     struct release_span *span;
-    enum err err = find_timeline(finder, owner, &timeline);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_timeline(finder, owner, &timeline));
     for (span = timeline->spans; span != NULL; span = span->next) {
         if (index > span->after && index <= span->last) {
             *out_span = span;
@@ -239,9 +234,7 @@ enum err release_span_find(struct release_finder *finder, const struct release_o
         return arena_refusal(&finder->arena, sizeof *span);
     }
     *span = (struct release_span){.last = index, .next = timeline->spans};
-    err = load(finder, owner, span);
-    if (err == ERR_OK) {
-        *out_span = timeline->spans = span;
-    }
-    return err;
+    TRY(load(finder, owner, span));
+    *out_span = timeline->spans = span;
+    return ERR_OK;
 }

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/memory_budget.h"
+#include "base/try.h"
 #include "history/replay/entries/status_delta.h"
 #include "history/replay/snapshots/snapshot_store.h"
 #include "state/delta.h"
@@ -21,14 +22,12 @@ static enum err begin_whole(struct partial_replay *partial_replay, uint64_t inde
 {
     AUTO(replay_destroy) struct replay *replay = NULL;
     AUTO(view_release) struct view *view = NULL;
-    enum err err = replay_begin(partial_replay->log, index, &replay);
 
-    if (err == ERR_OK) {
-        view = replay_view(replay);
-        object_map_ref(view_map(view), &partial_replay->map);
-        partial_replay->index = replay_index(replay);
-    }
-    return err;
+    TRY(replay_begin(partial_replay->log, index, &replay));
+    view = replay_view(replay);
+    object_map_ref(view_map(view), &partial_replay->map);
+    partial_replay->index = replay_index(replay);
+    return ERR_OK;
 }
 
 enum err partial_replay_init(struct partial_replay *partial_replay, const struct past_log *log,
@@ -45,10 +44,7 @@ enum err partial_replay_init(struct partial_replay *partial_replay, const struct
         return err == ERR_NOT_FOUND ? begin_whole(partial_replay, index) : err;
     }
     partial_replay->index = partial_replay->head.index;
-    err = snapshot_store_toc(log, &partial_replay->head, &partial_replay->toc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(snapshot_store_toc(log, &partial_replay->head, &partial_replay->toc));
     partial_replay->is_read = calloc(partial_replay->toc.count, sizeof *partial_replay->is_read);
     return partial_replay->is_read == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
@@ -135,23 +131,21 @@ static enum err read_section(struct partial_replay *partial_replay, uint32_t num
     if (!is_unchanged(partial_replay)) {
         return ERR_GONE;
     }
-    return err == ERR_OK && partial_replay->records.size != (is_last ? IMAGE_END_SIZE : 0)
-               ? ERR_CORRUPT
-               : err;
+    TRY(err);
+    return partial_replay->records.size != (is_last ? IMAGE_END_SIZE : 0) ? ERR_CORRUPT : ERR_OK;
 }
 
 enum err partial_replay_complete(struct partial_replay *partial_replay)
 {
     const struct snapshot_toc *toc = &partial_replay->toc;
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < toc->count; i++) {
+    for (uint32_t i = 0; i < toc->count; i++) {
         if (past_scope_overlaps(partial_replay->scope, toc->sections[i].key,
                 i + 1 < toc->count ? toc->sections[i + 1].key : bytes_of(NULL, 0))) {
-            err = read_section(partial_replay, i);
+            TRY(read_section(partial_replay, i));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Entries ----------------------------------------------------------------------------------- */
@@ -192,18 +186,17 @@ static enum err apply(struct partial_replay *partial_replay, const struct log_fi
     struct operation operation = one->operation;
     struct object_key_bytes encoded;
     const struct object *before;
-    enum err err = object_key_encode(&operation.key, &encoded);
-    struct bytes key = object_key_bytes_of(&encoded);
+    struct bytes key;
+    enum err err;
 
-    if (err == ERR_OK && partial_replay->toc.count > 0 &&
+    TRY(object_key_encode(&operation.key, &encoded));
+    key = object_key_bytes_of(&encoded);
+    if (partial_replay->toc.count > 0 &&
         !(operation.is_expecting && operation.expected_revision == 0)) {
-        err = read_section(partial_replay, snapshot_toc_find(&partial_replay->toc, key));
+        TRY(read_section(partial_replay, snapshot_toc_find(&partial_replay->toc, key)));
     }
-    if (err == ERR_OK && partial_replay->ignores_status) {
-        err = drop_status(&partial_replay->map, key, &operation, &delta);
-    }
-    if (err != ERR_OK) {
-        return err;
+    if (partial_replay->ignores_status) {
+        TRY(drop_status(&partial_replay->map, key, &operation, &delta));
     }
     before = object_map_get(&partial_replay->map, key);
     if (is_purged) {
@@ -233,16 +226,15 @@ struct pass {
 static enum err on_match(void *data, const struct log_filter_match *match)
 {
     struct pass *pass = data;
-    enum err err = ERR_OK;
 
     change_list_clear(&pass->changes);
-    for (uint32_t i = 0; err == ERR_OK && i < match->count; i++) {
-        err = apply(
-            pass->partial_replay, &match->operations[i], match->entry->is_purged, &pass->changes);
+    for (uint32_t i = 0; i < match->count; i++) {
+        TRY(apply(
+            pass->partial_replay, &match->operations[i], match->entry->is_purged, &pass->changes));
     }
-    return err == ERR_OK && pass->on_change != NULL && pass->changes.count > 0
+    return pass->on_change != NULL && pass->changes.count > 0
                ? pass->on_change(pass->data, match, &pass->changes)
-               : err;
+               : ERR_OK;
 }
 
 enum err partial_replay_advance(struct partial_replay *partial_replay,

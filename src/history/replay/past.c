@@ -2,6 +2,7 @@
 #include "history/replay/past.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/partial_replay.h"
 #include "history/replay/past_clock.h"
 #include "history/replay/snapshots/snapshot_store.h"
@@ -58,14 +59,15 @@ static enum err find_snapshot(
     }
     err = log->ops->find_revision(log->archive, when->revision, &index);
     if (err != ERR_NOT_FOUND) {
-        return err == ERR_OK ? snapshot_store_last(log, index, out_head) : err;
+        TRY(err);
+        return snapshot_store_last(log, index, out_head);
     }
     /* The revision is not archived yet, but a snapshot of a later state may already be stored. */
-    err = snapshot_store_last(log, UINT64_MAX - 1, out_head);
-    while (err == ERR_OK && out_head->revision > when->revision) {
-        err = snapshot_store_last(log, out_head->index - 1, out_head);
+    TRY(snapshot_store_last(log, UINT64_MAX - 1, out_head));
+    while (out_head->revision > when->revision) {
+        TRY(snapshot_store_last(log, out_head->index - 1, out_head));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Skip the entries that, according to the log index, precede the point in time. */
@@ -89,11 +91,9 @@ static enum err run_search(const struct past_log *log, struct search *search)
 {
     struct archive_floor floor;
     struct snapshot_header head;
-    enum err err = log->ops->get_floor(log->archive, &floor);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(log->ops->get_floor(log->archive, &floor));
     search->point = (struct past_point){.index = floor.index - 1, .revision = floor.revision - 1};
     if (search->when->revision != 0 && search->when->revision < floor.revision) {
         search->is_found = true;
@@ -131,23 +131,14 @@ enum err past_find(
 {
     struct search search = {.when = when};
     uint64_t base = 0;
-    enum err err = replay_find_base(log, &base);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = run_search(log, &search);
-    if (err == ERR_OK && when->revision != 0 && search.point.index < base) {
-        err = advance_to_base(log, base, &search.point);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(replay_find_base(log, &base));
+    TRY(run_search(log, &search));
+    if (when->revision != 0 && search.point.index < base) {
+        TRY(advance_to_base(log, base, &search.point));
     }
     if (search.late_ms != 0) {
-        err = past_clock_correct(log, when, search.late_ms, &search.point);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(past_clock_correct(log, when, search.late_ms, &search.point));
     }
     if (when->revision != 0 && !search.is_found) {
         return ERR_NOT_FOUND;
@@ -169,11 +160,8 @@ struct beginning {
 static enum err scan_for_oldest(void *data, const struct archive_entry *entry)
 {
     struct beginning *beginning = data;
-    enum err err = scan_entry(&beginning->search, entry);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(scan_entry(&beginning->search, entry));
     beginning->search.is_found =
         entry->index >= beginning->oldest && beginning->search.point.revision > 0;
     return beginning->search.is_found ? ERR_CANCELED : ERR_OK;
@@ -185,15 +173,10 @@ enum err past_oldest(const struct past_log *log, struct past_point *out_point)
     struct beginning beginning = {.search.when = &end};
     struct archive_floor floor;
     struct snapshot_header head;
-    enum err err = replay_find_base(log, &beginning.oldest);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = log->ops->get_floor(log->archive, &floor);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(replay_find_base(log, &beginning.oldest));
+    TRY(log->ops->get_floor(log->archive, &floor));
     if (floor.index > 1 && snapshot_store_first(log, &head) == ERR_OK) {
         *out_point = point_of(&head);
         return ERR_OK;
@@ -203,7 +186,8 @@ enum err past_oldest(const struct past_log *log, struct past_point *out_point)
         *out_point = beginning.search.point;
         return ERR_OK;
     }
-    return err == ERR_OK ? ERR_NOT_FOUND : err;
+    TRY(err);
+    return ERR_NOT_FOUND;
 }
 
 const char *past_too_old(const struct past_log *log)
@@ -221,15 +205,9 @@ enum err past_view(const struct past_log *log, const struct when *when,
     const struct past_scope *scope, struct view **out_view, struct past_point *out_point)
 {
     struct past_point point;
-    enum err err = past_find(log, when, &point);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = past_state(log, &point, scope, out_view);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_find(log, when, &point));
+    TRY(past_state(log, &point, scope, out_view));
     *out_point = point;
     return ERR_OK;
 }
@@ -241,19 +219,10 @@ enum err past_state(const struct past_log *log, const struct past_point *point,
     AUTO(entry_outcome_deinit) struct entry_outcome entry_outcome = {0};
     AUTO(partial_replay_deinit) struct partial_replay partial_replay = {0};
     const struct past_log cached = past_log_for_scan(log, &cache);
-    enum err err = partial_replay_init(&partial_replay, &cached, scope, point->index);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = partial_replay_complete(&partial_replay);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = partial_replay_advance(&partial_replay, &entry_outcome, point->index, NULL, NULL);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(partial_replay_init(&partial_replay, &cached, scope, point->index));
+    TRY(partial_replay_complete(&partial_replay));
+    TRY(partial_replay_advance(&partial_replay, &entry_outcome, point->index, NULL, NULL));
     *out_view = partial_replay_view(&partial_replay, point->revision);
     return ERR_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 
 /* A group is never larger than one journal record. */
 #define GROUP_SIZE_MAX ((size_t)1 << 30)
@@ -29,15 +30,9 @@ static struct archive_entry *entries_of(const struct past_cache_group *group)
 static enum err copy_entry(void *data, const struct archive_entry *entry)
 {
     struct past_cache_group *group = data;
-    enum err err = buffer_append(&group->entries, entry, sizeof *entry);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(&group->bytes, entry->entry.header.base, entry->entry.header.size);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(&group->entries, entry, sizeof *entry));
+    TRY(buffer_append(&group->bytes, entry->entry.header.base, entry->entry.header.size));
     return buffer_append(&group->bytes, entry->entry.body.base, entry->entry.body.size);
 }
 
@@ -52,16 +47,15 @@ static enum err fill(struct past_cache_group *group, const struct archive_ops *o
     struct archive *archive, uint64_t index)
 {
     size_t at = 0;
-    enum err err;
 
     CHECK(group->readers == 0);
     group->count = 0;
     buffer_clear(&group->entries);
     buffer_clear(&group->bytes);
     group->entries.size_max = group->bytes.size_max = GROUP_SIZE_MAX;
-    err = ops->read_group(archive, index, copy_entry, group);
-    if (err != ERR_OK || group->entries.size == 0) {
-        return err;
+    TRY(ops->read_group(archive, index, copy_entry, group));
+    if (group->entries.size == 0) {
+        return ERR_OK;
     }
     group->first = entries_of(group)->index;
     group->count = (uint32_t)(group->entries.size / sizeof(struct archive_entry));

@@ -13,6 +13,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/list.h"
+#include "base/try.h"
 #include "history/replay/partial_replay.h"
 #include "history/replay/past.h"
 #include "history/replay/snapshots/snapshot_store.h"
@@ -76,12 +77,11 @@ static enum err report_entry(const struct past_walk *walk, const struct change_l
     struct past_change reported, struct bytes encoded)
 {
     struct origin origin;
-    enum err err = ERR_OK;
 
     if (encoded.size > 0 && origin_decode(encoded, &origin) == ERR_OK) {
         reported.origin = &origin;
     }
-    for (uint32_t i = 0; i < changes->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < changes->count; i++) {
         const struct change *change =
             &changes->items[walk->is_newest_first ? changes->count - 1 - i : i];
 
@@ -90,10 +90,10 @@ static enum err report_entry(const struct past_walk *walk, const struct change_l
             reported.revision = change->revision;
             reported.before = change->before;
             reported.after = change->after;
-            err = walk->on_change(walk->data, &reported);
+            TRY(walk->on_change(walk->data, &reported));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err buffer_entry(
@@ -189,13 +189,8 @@ static enum err walk_part(
     partial_replay.ignores_status = walker->walk->status == PAST_STATUS_IGNORED;
     walker->first = first;
     walker->dropped = 0;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = partial_replay_advance(&partial_replay, &walker->entry_outcome, last, on_change, walker);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(partial_replay_advance(&partial_replay, &walker->entry_outcome, last, on_change, walker));
     return report_buffered(walker);
 }
 
@@ -224,7 +219,6 @@ static enum err on_gathered(void *data, const struct log_filter_match *match)
 {
     struct round *round = data;
     uint64_t index = match->entry->index;
-    enum err err = ERR_OK;
 
     if (round->walk->ignores != NULL && !match->entry->is_purged &&
         round->walk->ignores(round->walk->data, match->header, match->origin)) {
@@ -232,17 +226,18 @@ static enum err on_gathered(void *data, const struct log_filter_match *match)
     }
     round->oldest = round->oldest == 0 || index < round->oldest ? index : round->oldest;
     round->newest = index > round->newest ? index : round->newest;
-    for (uint32_t i = 0; err == ERR_OK && i < match->count; i++) {
+    for (uint32_t i = 0; i < match->count; i++) {
         struct object_key_bytes encoded;
         struct bytes key;
 
-        err = object_key_encode(&match->operations[i].operation.key, &encoded);
-        if (err == ERR_OK) {
-            key = bytes_of(arena_copy(&round->arena, object_key_bytes_of(&encoded)), encoded.size);
-            err = key.base == NULL ? ERR_NO_MEMORY : buffer_append(&round->keys, &key, sizeof key);
+        TRY(object_key_encode(&match->operations[i].operation.key, &encoded));
+        key = bytes_of(arena_copy(&round->arena, object_key_bytes_of(&encoded)), encoded.size);
+        if (key.base == NULL) {
+            return ERR_NO_MEMORY;
         }
+        TRY(buffer_append(&round->keys, &key, sizeof key));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The entry after the last snapshot before entry `index`, but at least `first`. */
@@ -269,8 +264,8 @@ static enum err gather(struct log_filter *log_filter, uint64_t first, uint64_t *
     while (err == ERR_OK && count_of(round) < batch_size) {
         uint64_t from;
 
-        err = log_filter_last(log_filter, bound, *last, last);
-        if (err != ERR_OK || *last < bound) {
+        TRY(log_filter_last(log_filter, bound, *last, last));
+        if (*last < bound) {
             break;
         }
         if (round->newest == 0) {
@@ -322,26 +317,24 @@ static enum err walk_back(struct walker *walker, uint64_t first, uint64_t last)
         .fields = walk->fields,
         .skips_status = walk->status != PAST_STATUS_REPORTED};
     uint32_t batch_size = ROUND_MIN;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && first <= last) {
+    while (first <= last) {
         AUTO(round_deinit)
         struct round round = {
             .walk = walk, .keys.size_max = ROUND_SIZE_MAX, .arena.size_max = ROUND_SIZE_MAX};
 
-        err = gather(&log_filter, first, &last, batch_size, &round);
-        if (err == ERR_OK && round.newest > 0) {
+        TRY(gather(&log_filter, first, &last, batch_size, &round));
+        if (round.newest > 0) {
             struct past_scope scope;
 
             batch_size *= count_of(&round) >= batch_size && batch_size < ROUND_MAX ? 4 : 1;
             scope = scope_of(walk, &round);
-            for (uint64_t newest = round.newest; err == ERR_OK && newest > 0;
-                 newest = walker->dropped) {
-                err = walk_part(walker, &scope, round.oldest, newest);
+            for (uint64_t newest = round.newest; newest > 0; newest = walker->dropped) {
+                TRY(walk_part(walker, &scope, round.oldest, newest));
             }
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- The walk ---------------------------------------------------------------------------------- */

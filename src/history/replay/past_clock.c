@@ -2,6 +2,7 @@
 #include "history/replay/past_clock.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/index/log_index_store.h"
 #include "log/entry.h"
 
@@ -75,9 +76,7 @@ static enum err search_from(const struct past_log *log, uint64_t first, struct s
         } else {
             unread = first;
         }
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(err);
         previous_ms = block.time_ms;
         first = last + 1;
     }
@@ -127,15 +126,11 @@ enum err past_clock_correct(
     const struct past_log *log, const struct when *when, uint64_t late_ms, struct past_point *point)
 {
     struct search search = {.time_ms = when->time_ms, .late_ms = late_ms, .best = *point};
-    enum err err;
 
     if (point->time_ms + PAST_CLOCK_SKEW_MS >= late_ms) {
         return ERR_OK; /* The clock did not jump here. */
     }
-    err = search_from(log, point->index + 1, &search);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(search_from(log, point->index + 1, &search));
     if (when->now_ms != 0 && late_ms > when->now_ms) {
         *point = search.best;
         return record_future_entries(log, when, point);

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/memory_budget.h"
+#include "base/try.h"
 #include "log/entry.h"
 
 struct reader {
@@ -30,7 +31,8 @@ static enum err forward_entry(void *data, const struct archive_entry *entry)
     reader->has_callback_failed = err != ERR_OK;
     reader->next = entry->index + 1;
     reader->revision = entry->revision + entry->operations;
-    return err == ERR_OK && entry->index == reader->last ? ERR_CANCELED : err;
+    TRY(err);
+    return entry->index == reader->last ? ERR_CANCELED : ERR_OK;
 }
 
 static enum err read_groups(struct reader *reader)
@@ -38,15 +40,15 @@ static enum err read_groups(struct reader *reader)
     AUTO(past_cache_deinit) struct past_cache own = {0};
     const struct past_log log = past_log_with_cache(reader->log, &own);
     uint64_t index = 0;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && index < reader->next) {
+    while (index < reader->next) {
         index = reader->next;
-        err = log.stop != NULL && beacon_see(log.stop) != 0
-                  ? ERR_SHUTDOWN
-                  : past_cache_read(log.cache, log.ops, log.archive, index, forward_entry, reader);
+        if (log.stop != NULL && beacon_see(log.stop) != 0) {
+            return ERR_SHUTDOWN;
+        }
+        TRY(past_cache_read(log.cache, log.ops, log.archive, index, forward_entry, reader));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_archived(struct reader *reader)
@@ -90,12 +92,12 @@ enum err past_log_last(const struct past_log *log, uint64_t *out_index)
 {
     struct archive_mark mark = {.index = log->last_index};
     uint64_t tail = log->tail_count == 0 ? 0 : run_last_index(log->tail[log->tail_count - 1]);
-    enum err err = log->last_index != 0 ? ERR_OK : get_mark(log, &mark);
 
-    if (err == ERR_OK) {
-        *out_index = log->last_index == 0 && tail > mark.index ? tail : mark.index;
+    if (log->last_index == 0) {
+        TRY(get_mark(log, &mark));
     }
-    return err;
+    *out_index = log->last_index == 0 && tail > mark.index ? tail : mark.index;
+    return ERR_OK;
 }
 
 /* Journal entries do not store their revisions, so count operations from the end of the archive. */
@@ -103,11 +105,8 @@ static enum err find_revision(struct reader *reader)
 {
     struct archive_mark mark;
     struct entry entry;
-    enum err err = get_mark(reader->log, &mark);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(get_mark(reader->log, &mark));
     reader->revision = mark.revision_next == 0 ? 1 : mark.revision_next;
     for (uint64_t at = mark.index + 1; at < reader->next; at++) {
         uint32_t operations = 0;
@@ -116,10 +115,7 @@ static enum err find_revision(struct reader *reader)
             return ERR_NOT_FOUND;
         }
         if (entry.type == ENTRY_COMMAND) {
-            err = entry_header_operations(entry.header, &operations);
-        }
-        if (err != ERR_OK) {
-            return err;
+            TRY(entry_header_operations(entry.header, &operations));
         }
         reader->revision += operations;
     }
@@ -130,21 +126,18 @@ static enum err find_revision(struct reader *reader)
 static enum err read_tail(struct reader *reader)
 {
     struct archive_entry archived = {0};
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && find_in_tail(reader->log, reader->next, &archived.entry)) {
+    while (find_in_tail(reader->log, reader->next, &archived.entry)) {
         archived.index = reader->next;
         archived.revision = reader->revision;
         archived.operations = 0;
         if (archived.entry.type == ENTRY_COMMAND) {
-            err = entry_header_operations(archived.entry.header, &archived.operations);
+            TRY(entry_header_operations(archived.entry.header, &archived.operations));
         }
         archived.is_purged = archived.entry.type == ENTRY_COMMAND && archived.entry.body.size == 0;
-        if (err == ERR_OK) {
-            err = forward_entry(reader, &archived);
-        }
+        TRY(forward_entry(reader, &archived));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err past_log_read(

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/memory_budget.h"
+#include "base/try.h"
 #include "history/replay/entries/command_body.h"
 #include "history/replay/entries/redacted.h"
 #include "history/replay/snapshots/snapshot_store.h"
@@ -116,29 +117,17 @@ static enum err feed_image(struct replay *replay, const struct past_log *log,
     struct image_sink *sink, const struct archive_image *image)
 {
     AUTO(buffer_deinit) struct buffer chunk = {.size_max = ARCHIVE_IMAGE_CHUNK};
-    enum err err = ERR_OK;
 
-    for (uint64_t at = 0; err == ERR_OK && at < image->size; at += chunk.size) {
+    for (uint64_t at = 0; at < image->size; at += chunk.size) {
         buffer_clear(&chunk);
-        err = memory_account_check();
-        if (err == ERR_OK) {
-            err = log->ops->image_read(log->archive, image->index, at, &chunk);
-        }
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(memory_account_check());
+        TRY(log->ops->image_read(log->archive, image->index, at, &chunk));
         if (chunk.size == 0) {
             return ERR_CORRUPT;
         }
-        err = image_sink_feed(sink, &replay->machine, buffer_bytes(&chunk), NULL);
+        TRY(image_sink_feed(sink, &replay->machine, buffer_bytes(&chunk), NULL));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = image_sink_finish(sink, &replay->machine, replay->recent, NULL);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(image_sink_finish(sink, &replay->machine, replay->recent, NULL));
     replay->index = image->index;
     return ERR_OK;
 }
@@ -231,10 +220,10 @@ static enum err try_image(
 {
     AUTO(buffer_deinit) struct buffer members = {.size_max = ARCHIVE_CONFIGURATION_MAX};
     struct archive_image image;
-    enum err err = log->ops->image_get(log->archive, &image, &members);
 
-    if (err != ERR_OK || image.index > index || image.index <= near) {
-        return err == ERR_OK ? ERR_NOT_FOUND : err;
+    TRY(log->ops->image_get(log->archive, &image, &members));
+    if (image.index > index || image.index <= near) {
+        return ERR_NOT_FOUND;
     }
     return replay_load_image(replay, log);
 }
@@ -245,22 +234,17 @@ enum err replay_begin(const struct past_log *log, uint64_t index, struct replay 
     struct snapshot_header head = {0};
     uint64_t base = 0;
     enum err found = snapshot_store_last(log, index, &head);
-    enum err err = found == ERR_OK || found == ERR_NOT_FOUND ? replay_find_base(log, &base) : found;
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
+    TRY(found == ERR_OK || found == ERR_NOT_FOUND ? replay_find_base(log, &base) : found);
+    if (index < base) {
+        return ERR_GONE;
     }
-    err = index < base ? ERR_GONE : replay_create(false, &replay);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(replay_create(false, &replay));
     err = try_image(log, index, head.index, replay);
     if (err == ERR_OK && replay_index(replay) > index) {
         replay_destroy(&replay); /* A newer Raft snapshot was stored meanwhile. */
-        err = replay_create(false, &replay);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(replay_create(false, &replay));
         err = ERR_NOT_FOUND;
     }
     if (err == ERR_NOT_FOUND) {
@@ -268,11 +252,10 @@ enum err replay_begin(const struct past_log *log, uint64_t index, struct replay 
               : base == 0     ? ERR_OK
                               : ERR_GONE;
     }
-    if (err == ERR_OK) {
-        *out_replay = replay;
-        replay = NULL;
-    }
-    return err;
+    TRY(err);
+    *out_replay = replay;
+    replay = NULL;
+    return ERR_OK;
 }
 
 /* -- Entries ----------------------------------------------------------------------------------- */
@@ -315,11 +298,7 @@ static enum err apply_command(struct replay *replay, const struct past_log *log,
     uint32_t failed;
 
     if (has_operations) {
-        enum err err = redacted_open(&replay->redacted, log, entry, header->kind, &body);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(redacted_open(&replay->redacted, log, entry, header->kind, &body));
         choose_body(replay, entry->is_purged, &body, &state_entry);
     }
     step->outcome = state_apply(replay->state, &state_entry, changes, &failed);

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/query/erased_versions.h"
 #include "history/replay/entries/redacted.h"
 #include "history/rollback/kinds/rollback_siblings.h"
@@ -95,12 +96,7 @@ static enum err find_target(struct rollback_planner *planner,
 
     *out_target = rollback_restorable_fields(tree, subject->kind, &subject->was);
     if (source->after != NULL) {
-        enum err err =
-            source->open(source->data, subject->kind, subject->after, source->arena, &after);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(source->open(source->data, subject->kind, subject->after, source->arena, &after));
         after = rollback_restorable_fields(tree, subject->kind, &after);
         after = rollback_merge_by_lines(tree, subject->kind,
             (struct rollback_versions){out_target, &after, current}, &planner->is_partial);
@@ -147,11 +143,8 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
     struct doc current = rollback_restorable_fields(tree, subject->kind, &subject->is), target;
     struct rollback_step step = {.verb = ROLLBACK_RESTORE};
     struct bytes immutable;
-    enum err err = find_target(planner, subject, &current, &target);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_target(planner, subject, &current, &target));
     if (planner->is_partial) {
         step.why = bytes_of_string(PARTIAL);
     }
@@ -171,12 +164,8 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
         return refuse(planner, subject, step.why);
     }
     step.wanted = build_desired(tree, subject, &current, &target);
-    err = tree->err == ERR_OK
-              ? rollback_replacement_reason(planner, subject, &step.wanted, &immutable)
-              : tree->err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(tree->err);
+    TRY(rollback_replacement_reason(planner, subject, &step.wanted, &immutable));
     if (immutable.size == 0) {
         return add_step(planner, subject, step);
     }
@@ -516,7 +505,6 @@ static enum err choose_exact_step(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
     struct bytes why;
-    enum err err;
 
     if (subject->then != NULL && subject->after == NULL) {
         return revert_deletion(planner, subject);
@@ -533,9 +521,9 @@ static enum err choose_exact_step(
     } else if (redacted_is(subject->then)) {
         return refuse_redacted(planner, subject);
     }
-    err = rollback_exact_conflict(planner, subject, &why);
-    if (err != ERR_OK || why.size > 0) {
-        return err == ERR_OK ? refuse(planner, subject, why) : err;
+    TRY(rollback_exact_conflict(planner, subject, &why));
+    if (why.size > 0) {
+        return refuse(planner, subject, why);
     }
     return subject->then != NULL
                ? restore(planner, subject)
@@ -613,12 +601,12 @@ static enum err plan_opened(
 {
     const struct rollback *rollback = planner->rollback;
     uint32_t count = rollback->count;
-    enum err err = choose_step(planner, subject);
 
-    if (err != ERR_OK || subject->kind->builtin != KIND_PERSISTENT_VOLUME_CLAIM ||
+    TRY(choose_step(planner, subject));
+    if (subject->kind->builtin != KIND_PERSISTENT_VOLUME_CLAIM ||
         (rollback->count > count ? rollback->steps[count].verb == ROLLBACK_REPLACE
                                  : planner->has_only_owned)) {
-        return err;
+        return ERR_OK;
     }
     return skip(planner, subject, rollback_claim_lost_volume(planner, subject));
 }
@@ -626,15 +614,13 @@ static enum err plan_opened(
 static enum err open_both(const struct rollback_planner *planner, struct rollback_subject *subject)
 {
     const struct rollback_source *source = planner->source;
-    enum err err = ERR_OK;
 
     if (subject->then != NULL) {
-        err =
-            source->open(source->data, subject->kind, subject->then, source->arena, &subject->was);
+        TRY(source->open(source->data, subject->kind, subject->then, source->arena, &subject->was));
     }
-    return err == ERR_OK && subject->now != NULL ? source->open(source->data, subject->kind,
-                                                       subject->now, source->arena, &subject->is)
-                                                 : err;
+    return subject->now != NULL ? source->open(source->data, subject->kind, subject->now,
+                                      source->arena, &subject->is)
+                                : ERR_OK;
 }
 
 /* Add to the target what others changed between the requests of the reverted session. Returns why
@@ -679,25 +665,22 @@ static enum err plan_difference(struct rollback_planner *planner, struct rollbac
     const struct rollback *plan = planner->rollback;
     const uint32_t steps = plan->count, lines = plan->consequences_count;
     const char *exclusion;
-    enum err err = open_both(planner, subject);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_both(planner, subject));
     planner->reason = bytes_of(NULL, 0);
     planner->is_partial = planner->is_collected = false;
     exclusion = rollback_exclusion(planner, subject);
     subject->replaced = exclusion == NULL ? rollback_replacement_find(planner, subject) : NULL;
     exclusion = exclusion != NULL ? exclusion : keep_others_changes(planner, subject);
     if (exclusion == NULL) {
-        err = plan_opened(planner, subject);
+        TRY(plan_opened(planner, subject));
     } else if (subject->is_named && subject->now == NULL && planner->source->after == NULL) {
-        err = refuse(planner, subject, bytes_of_string(exclusion));
+        TRY(refuse(planner, subject, bytes_of_string(exclusion)));
     } else {
-        err = leave(planner, exclusion);
+        TRY(leave(planner, exclusion));
     }
-    if (err != ERR_OK || plan->consequences_count > lines || planner->is_collected) {
-        return err;
+    if (plan->consequences_count > lines || planner->is_collected) {
+        return ERR_OK;
     }
     return rollback_keeps_find(planner, subject, plan->count > steps ? &plan->steps[steps] : NULL);
 }
@@ -732,7 +715,6 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
     uint32_t count = planner->rollback->count + planner->rollback->consequences_count;
     const struct object *then = subject->then, *now = subject->now;
     struct bytes obstacle;
-    enum err err;
 
     /* Treat a terminating object as deleted, unless the user asks for a claim's data. A claim can
      * be terminating and in use for months. */
@@ -772,12 +754,11 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
                : subject->is_named     ? refuse(planner, subject, obstacle)
                                        : skip(planner, subject, obstacle);
     }
-    err = plan_difference(planner, subject);
-    if (err == ERR_OK &&
-        planner->rollback->count + planner->rollback->consequences_count == count) {
+    TRY(plan_difference(planner, subject));
+    if (planner->rollback->count + planner->rollback->consequences_count == count) {
         arena_release(planner->source->arena, mark);
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err rollback_plan_object(

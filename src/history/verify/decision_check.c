@@ -9,6 +9,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/reconcile.h"
 #include "controllers/roster.h"
 #include "history/replay/entries/marker.h"
@@ -286,11 +287,9 @@ static enum err repeat_reconcile(
         .on_decided = on_decided,
         .on_command = on_command,
         .data = checker};
-    enum err err = restore_results(checker, queued, &cache);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(restore_results(checker, queued, &cache));
     checker->lacks_result = false;
     checker->seen = look->seen;
     arena_reset(&checker->arena);
@@ -340,7 +339,6 @@ static enum err report_difference(struct checker *checker, const struct queued *
 {
     struct buffer *out = &checker->decision_check->difference;
     struct bytes text;
-    enum err err;
 
     text = text_format(&checker->arena, "%s %u, based on entry %llu, %sdecides ", reactor->name,
         reactor->version, (unsigned long long)queued->origin.look.seen,
@@ -348,10 +346,9 @@ static enum err report_difference(struct checker *checker, const struct queued *
             ? "needs a webhook result that the entry does not record, and "
             : "");
     buffer_init(out, TEXT_MAX);
-    err = buffer_append(out, text.base, text.size);
-    return err == ERR_OK ? decision_check_difference_write(queued->input_state->view, decided,
-                               queued->operations, &checker->arena, out)
-                         : err;
+    TRY(buffer_append(out, text.base, text.size));
+    return decision_check_difference_write(
+        queued->input_state->view, decided, queued->operations, &checker->arena, out);
 }
 
 /* Whether an object that the controller may have read has lost data to a purge. A reconcile of a
@@ -383,15 +380,11 @@ static enum err compare(
 {
     const struct origin_look *look = &queued->origin.look;
     struct bytes decided;
-    enum err err = ERR_OK;
 
     if (checker->tried != reactor || !is_same_run(look, checker->seed, checker->seen) ||
         (queued->origin.admitted.size > 0 &&
             (look->place == 0 || output_at(checker, look->place).size == 0))) {
-        err = repeat_reconcile(checker, reactor, queued);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(repeat_reconcile(checker, reactor, queued));
     }
     decided = output_at(checker, look->place);
     if (quota_charge_is_same_command(decided, queued->operations) ||
@@ -563,7 +556,8 @@ static enum err replay_next(struct checker *checker)
     if (checker->task->on_reached != NULL) {
         checker->task->on_reached(checker->task->data, index);
     }
-    return err == ERR_OK && decision_check->difference.size > 0 ? ERR_CANCELED : err;
+    TRY(err);
+    return decision_check->difference.size > 0 ? ERR_CANCELED : ERR_OK;
 }
 
 static enum err on_entry(void *data, const struct archive_entry *entry)
@@ -571,7 +565,6 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     struct checker *checker = data;
     struct bytes header = entry->entry.header, body = entry->entry.body;
     struct queued *queued = calloc(1, sizeof *queued + header.size + body.size);
-    enum err err;
 
     if (queued == NULL) {
         return ERR_NO_MEMORY;
@@ -586,13 +579,13 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     list_push_back(&checker->queued, &queued->link);
     checker->queued_count++;
     checker->queued_size += header.size + body.size;
-    err = read_decision(checker, queued);
-    while (err == ERR_OK && (checker->queued_count > DECISION_CHECK_AHEAD ||
-                                checker->queued_size > DECISION_CHECK_AHEAD_SIZE)) {
+    TRY(read_decision(checker, queued));
+    while (checker->queued_count > DECISION_CHECK_AHEAD ||
+           checker->queued_size > DECISION_CHECK_AHEAD_SIZE) {
         view_release(&checker->base); /* Queued entries hold their own references. */
-        err = replay_next(checker);
+        TRY(replay_next(checker));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
@@ -602,9 +595,11 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
 static enum err find_snapshot(
     const struct past_log *log, uint64_t from, struct snapshot_header *out_head)
 {
-    enum err err = snapshot_store_first(log, out_head);
-    struct snapshot_header next = *out_head;
+    struct snapshot_header next;
+    enum err err = ERR_OK;
 
+    TRY(snapshot_store_first(log, out_head));
+    next = *out_head;
     while (err == ERR_OK && next.index + NEAR < from) {
         *out_head = next;
         err = snapshot_store_next(log, next.index + 1, &next);
@@ -625,13 +620,12 @@ static enum err begin(struct checker *checker)
     uint64_t from = checker->task->from;
     struct archive_floor floor;
     struct snapshot_header head = {0};
-    enum err err = replay_create(true, &checker->replay);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = log->ops->get_floor(log->archive, &floor);
-    }
-    if (err != ERR_OK || (floor.index <= 1 && from <= NEAR)) {
-        return err;
+    TRY(replay_create(true, &checker->replay));
+    TRY(log->ops->get_floor(log->archive, &floor));
+    if (floor.index <= 1 && from <= NEAR) {
+        return ERR_OK;
     }
     err = find_snapshot(log, from, &head);
     if (floor.index <= 1 && (err == ERR_NOT_FOUND || head.index + NEAR >= from)) {

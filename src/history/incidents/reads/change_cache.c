@@ -6,6 +6,7 @@
 #include "base/arena.h"
 #include "base/auto.h"
 #include "base/map.h"
+#include "base/try.h"
 #include "history/incidents/reads/kept_change.h"
 #include "state/origin.h"
 
@@ -91,20 +92,17 @@ static enum err add_to_indexes(struct change_cache *cache, struct past_change *k
                        : buffer_append(&cache->keys, &kept->key, sizeof kept->key);
 
     past_scope_common(&(struct past_scope){.key = kept->key}, &parts, &resource);
-    if (err == ERR_OK) {
-        err = add_to_list(cache, kept->key, kept);
+    TRY(err);
+    TRY(add_to_list(cache, kept->key, kept));
+    TRY(add_to_list(cache, resource, kept));
+    if (parts.namespace.size > 0) {
+        TRY(add_to_list(cache, bytes_of(kept->key.base, kept->key.size - parts.name.size), kept));
     }
-    if (err == ERR_OK) {
-        err = add_to_list(cache, resource, kept);
+    if (cache->has_namespaces && past_scope_namespace(&parts).size > 0) {
+        TRY(add_to_list(cache, past_scope_namespace(&parts), kept));
     }
-    if (err == ERR_OK && parts.namespace.size > 0) {
-        err = add_to_list(cache, bytes_of(kept->key.base, kept->key.size - parts.name.size), kept);
-    }
-    if (err == ERR_OK && cache->has_namespaces && past_scope_namespace(&parts).size > 0) {
-        err = add_to_list(cache, past_scope_namespace(&parts), kept);
-    }
-    if (err != ERR_OK || !cache->options.has_states) {
-        return err;
+    if (!cache->options.has_states) {
+        return ERR_OK;
     }
     apply(&cache->latest, kept);
     return cache->all.size / sizeof(struct past_change *) % STATE_INTERVAL == 0 ? keep_state(cache)
@@ -149,21 +147,18 @@ static enum err read_first_state(struct change_cache *cache)
     AUTO(view_release) struct view *view = NULL;
     struct object_map_cursor cursor;
     const struct object *object;
-    enum err err = past_state(options->log, &options->start, &options->scope, &view);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_state(options->log, &options->start, &options->scope, &view));
     object_map_ref(view_map(view), &cache->latest);
     object_map_seek(&cursor, view_map(view), bytes_of(NULL, 0));
-    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+    while ((object = object_map_next(&cursor)) != NULL) {
         if (is_omitted(cache, object_key_encoded(object))) {
             object_unref(object_map_delete(&cache->latest, object_key_encoded(object)));
         } else {
-            err = count_version(cache, object);
+            TRY(count_version(cache, object));
         }
     }
-    return err == ERR_OK ? keep_state(cache) : err;
+    return keep_state(cache);
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -334,11 +329,8 @@ static enum err read_scope(const struct change_cache *cache, uint64_t index,
     AUTO(view_release) struct view *view = NULL;
     size_t count;
     struct past_change **changes = find_list(cache, scope, &count);
-    enum err err = past_state(cache->options.log, &cache->options.start, scope, &view);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_state(cache->options.log, &cache->options.start, scope, &view));
     object_map_ref(view_map(view), out_map);
     view_release(&view);
     for (size_t i = 0; i < count && changes[i]->index <= index; i++) {
@@ -353,7 +345,6 @@ enum err change_cache_state(const struct change_cache *cache, const struct past_
     const struct past_scope *scope, struct view **out_view)
 {
     AUTO(object_map_deinit) struct object_map map = {0};
-    enum err err = ERR_OK;
 
     if (cache->options.has_states && scope->range != NULL) {
         read_all(cache, point->index, &map);
@@ -361,10 +352,7 @@ enum err change_cache_state(const struct change_cache *cache, const struct past_
                scope->also == NULL) {
         read_keys(cache, point->index, scope, &map);
     } else {
-        err = read_scope(cache, point->index, scope, &map);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(read_scope(cache, point->index, scope, &map));
     }
     *out_view = view_create(&map, NULL, NULL,
         &(struct view_stat){
@@ -378,9 +366,8 @@ static enum err walk_list(
 {
     const struct author_filter author = {
         .actor = walk->who.actor, .is_asking = walk->who.is_asking};
-    enum err err = ERR_OK;
 
-    for (size_t i = begin; i < end && err == ERR_OK; i++) {
+    for (size_t i = begin; i < end; i++) {
         const struct past_change *kept = changes[walk->is_newest_first ? end - 1 - (i - begin) : i];
         struct entry_header header;
         struct past_change change;
@@ -392,10 +379,10 @@ static enum err walk_list(
         if (author_filter_matches(&author, &header, bytes_of(NULL, 0)) &&
             (walk->who.session.size == 0 ||
                 bytes_are_equal(walk->who.session, change.origin->request.session))) {
-            err = walk->on_change(walk->data, &change);
+            TRY(walk->on_change(walk->data, &change));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static int compare_revisions(const void *left, const void *right)
@@ -418,12 +405,9 @@ static enum err walk_keys(const struct change_cache *cache, const struct past_wa
         struct past_change **own = changes_of(map_get(&cache->lists, keys[i]), &count);
         const size_t begin = count_until(own, count, UINT64_MAX, first - 1);
         const size_t end = count_until(own, count, UINT64_MAX, walk->to);
-        enum err err = begin < end ? buffer_append(&found, own + begin,
-                                         (end - begin) * sizeof(struct past_change *))
-                                   : ERR_OK;
 
-        if (err != ERR_OK) {
-            return err;
+        if (begin < end) {
+            TRY(buffer_append(&found, own + begin, (end - begin) * sizeof(struct past_change *)));
         }
     }
     changes = changes_of(&found, &count);

@@ -11,6 +11,7 @@
 
 #include "base/auto.h"
 #include "base/memory_budget.h"
+#include "base/try.h"
 #include "history/incidents/reads/change_cache.h"
 #include "history/replay/index/log_index.h"
 
@@ -450,7 +451,6 @@ static enum err walk_log_and_cache(struct incident_search *search, const struct 
     uint64_t start = 0;
     const struct change_cache *cache = find_cache(search, &walk->scope, walk->to, &start);
     struct past_walk older = *walk;
-    enum err err;
 
     if (cache == NULL) {
         return past_changes(search->query->log, walk);
@@ -460,11 +460,11 @@ static enum err walk_log_and_cache(struct incident_search *search, const struct 
     }
     older.to = start;
     if (walk->is_newest_first) {
-        err = walk_cached(search, cache, walk);
-        return err == ERR_OK ? past_changes(search->query->log, &older) : err;
+        TRY(walk_cached(search, cache, walk));
+        return past_changes(search->query->log, &older);
     }
-    err = past_changes(search->query->log, &older);
-    return err == ERR_OK ? walk_cached(search, cache, walk) : err;
+    TRY(past_changes(search->query->log, &older));
+    return walk_cached(search, cache, walk);
 }
 
 void incidents_walk(struct incident_search *search, struct past_walk walk)
@@ -512,11 +512,8 @@ static enum err walk_indexed(struct incident_search *search, const struct bucket
     while ((entry = object_map_next(&cursor)) != NULL &&
            memcmp(object_key_encoded(entry).base, hash, sizeof hash) == 0) {
         const struct bytes key = object_body(entry);
-        enum err err = buffer_append(&keys, &key, sizeof key);
 
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(buffer_append(&keys, &key, sizeof key));
     }
     return change_cache_walk_keys(
         bucket->period, walk, first != NULL ? first->index : 0, &keys, limit);
@@ -530,9 +527,9 @@ struct limited_walk {
 static enum err on_limited_change(void *data, const struct past_change *change)
 {
     struct limited_walk *limited = data;
-    enum err err = limited->walk.on_change(limited->walk.data, change);
 
-    return err == ERR_OK && --limited->left == 0 ? ERR_CANCELED : err;
+    TRY(limited->walk.on_change(limited->walk.data, change));
+    return --limited->left == 0 ? ERR_CANCELED : ERR_OK;
 }
 
 void incidents_walk_pods(

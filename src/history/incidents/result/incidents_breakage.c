@@ -8,6 +8,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/incidents/symptoms/incidents_paths.h"
 #include "history/rollback/prediction/rollback_consequences.h"
 #include "schema/history/history_field.h"
@@ -29,11 +30,7 @@ static enum err make_operation(
     } else if (step->verb == ROLLBACK_REPLACE) {
         operation.payload = object_body(step->then != NULL ? step->then : step->now);
     } else {
-        const enum err err = object_doc_pack(&step->wanted, arena, &body);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(object_doc_pack(&step->wanted, arena, &body));
         operation.payload = bytes_of(arena_copy(arena, buffer_bytes(&body)), body.size);
         if (operation.payload.base == NULL) {
             return ERR_NO_MEMORY;
@@ -49,19 +46,15 @@ static enum err simulate(const struct incident_search *search, const struct roll
     struct arena *arena = plan->tree.arena;
     struct operation *operations = arena_alloc_array(arena, plan->count, sizeof *operations);
     AUTO(view_release) struct view *now = view_ref((void *)(uintptr_t)search->request->state);
-    enum err err = operations == NULL ? ERR_NO_MEMORY : ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
-        err = make_operation(&plan->steps[i], arena, &operations[i]);
+    if (operations == NULL) {
+        return ERR_NO_MEMORY;
     }
-    if (err != ERR_OK) {
-        return err;
+    for (uint32_t i = 0; i < plan->count; i++) {
+        TRY(make_operation(&plan->steps[i], arena, &operations[i]));
     }
-    err = rollback_simulation_create(
-        now, operations, plan->count, search->request->to.time_ms, out_simulation);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(rollback_simulation_create(
+        now, operations, plan->count, search->request->to.time_ms, out_simulation));
     rollback_simulation_set_decrypter(*out_simulation, search->query->decrypter);
     for (int i = 0; i < TURNS_MAX && rollback_simulation_step(*out_simulation); i++) {
     }
@@ -77,16 +70,10 @@ enum err incidents_find_breakage(
     const struct breakage_finding *finding;
     const struct rollback_outcome *outcome;
     struct doc subject;
-    enum err err = simulate(search, plan, &simulation);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(simulate(search, plan, &simulation));
     outcome = rollback_simulation_outcome(simulation);
-    err = rollback_consequences_of_new_pods(&pods, outcome);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(rollback_consequences_of_new_pods(&pods, outcome));
     breakage = incidents_evaluate(search, (struct breakage_request){.before = outcome->before,
                                               .after = outcome->settled,
                                               .changed = &outcome->changed,

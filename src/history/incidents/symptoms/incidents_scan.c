@@ -11,6 +11,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "history/replay/index/log_filter.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
@@ -345,16 +346,9 @@ static enum err on_entry(void *data, const struct log_filter_match *match)
 static enum err find_blocks(
     struct log_index_store *store, uint64_t index, struct bytes namespace, uint32_t *out_blocks)
 {
-    enum err err = log_index_store_open(store, index);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = log_index_store_find(
-        store, LOG_INDEX_SYMPTOM_VERSION, bytes_of_string(SYMPTOM_VERSION), out_blocks);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(log_index_store_open(store, index));
+    TRY(log_index_store_find(
+        store, LOG_INDEX_SYMPTOM_VERSION, bytes_of_string(SYMPTOM_VERSION), out_blocks));
     if (*out_blocks == 0) {
         *out_blocks = LOG_INDEX_ALL;
         return ERR_OK;

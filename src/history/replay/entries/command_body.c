@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "state/command_pack.h"
 
 /* A replacement is [1, compressed body]. Stripped operations are arrays of arrays. */
@@ -82,13 +83,9 @@ enum err command_body_strip(const struct command_body *body, struct buffer *out)
 {
     AUTO(buffer_deinit) struct buffer left = {.size_max = COMMAND_WHOLE_MAX};
     struct command_reader reader;
-    enum err err;
 
     command_body_read(body, &reader);
-    err = command_strip(&reader, &left);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(command_strip(&reader, &left));
     /* A purge stores a single MessagePack value per entry, so use the packed form to combine the
      * operations with their guards. */
     return body->is_packed || reader.guards.size > 0
@@ -104,7 +101,6 @@ bool command_body_is_replacement(struct bytes remains)
 
 enum err command_body_make_replacement(struct bytes body, struct buffer *out)
 {
-    enum err err = buffer_append(out, replacement_head, sizeof replacement_head);
-
-    return err == ERR_OK ? command_pack_make_stripped(body, out) : err;
+    TRY(buffer_append(out, replacement_head, sizeof replacement_head));
+    return command_pack_make_stripped(body, out);
 }

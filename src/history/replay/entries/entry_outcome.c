@@ -2,6 +2,7 @@
 #include "history/replay/entries/entry_outcome.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/snapshots/snapshot_store.h"
 
 void entry_outcome_deinit(struct entry_outcome *entry_outcome)
@@ -29,12 +30,10 @@ static enum err replay_entry(void *data, const struct archive_entry *entry)
     struct pass *pass = data;
     struct entry_outcome *entry_outcome = pass->entry_outcome;
     struct replay_step step;
-    enum err err = replay_apply(entry_outcome->replay, pass->log, entry, &pass->changes, &step);
 
-    if (err == ERR_OK) {
-        effects_record(&entry_outcome->played, entry->index, pass->changes.count > 0);
-    }
-    return err;
+    TRY(replay_apply(entry_outcome->replay, pass->log, entry, &pass->changes, &step));
+    effects_record(&entry_outcome->played, entry->index, pass->changes.count > 0);
+    return ERR_OK;
 }
 
 /* Continue the current replay unless a snapshot is closer. */
@@ -52,12 +51,8 @@ static enum err replay_to(
     struct entry_outcome *entry_outcome, const struct past_log *log, uint64_t index)
 {
     AUTO(pass_deinit) struct pass pass = {.entry_outcome = entry_outcome, .log = log};
-    enum err err =
-        past_log_read_to(log, replay_index(entry_outcome->replay) + 1, index, replay_entry, &pass);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_log_read_to(log, replay_index(entry_outcome->replay) + 1, index, replay_entry, &pass));
     /* After the replay, the outcome can be missing only if there was no memory to record it. */
     return effects_cover(&entry_outcome->played, index) ? ERR_OK : ERR_NO_MEMORY;
 }
@@ -96,11 +91,9 @@ enum err entry_outcome_effect(struct entry_outcome *entry_outcome, const struct 
     if (err != ERR_NOT_FOUND) {
         return err;
     }
-    err = effects_cover(&entry_outcome->played, index)
-              ? ERR_OK
-              : entry_outcome_replay(entry_outcome, log, index, index);
-    if (err == ERR_OK) {
-        *out_has_effect = effects_has(&entry_outcome->played, index);
+    if (!effects_cover(&entry_outcome->played, index)) {
+        TRY(entry_outcome_replay(entry_outcome, log, index, index));
     }
-    return err;
+    *out_has_effect = effects_has(&entry_outcome->played, index);
+    return ERR_OK;
 }

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/replay/entries/marker.h"
 
+#include "base/try.h"
 #include "log/entry.h"
 #include "state/command.h"
 
 enum err marker_encode(const struct origin *origin, struct buffer *out)
 {
-    enum err err = command_encode(NULL, 0, out);
-
-    return err == ERR_OK ? origin_encode(origin, bytes_of(NULL, 0), out) : err;
+    TRY(command_encode(NULL, 0, out));
+    return origin_encode(origin, bytes_of(NULL, 0), out);
 }
 
 bool marker_of(uint32_t kind, struct bytes body, struct origin *out_origin)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/index/log_index_store.h"
 #include "log/entry.h"
 #include "log/purge.h"
@@ -123,7 +124,6 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     struct entry_header header;
     struct purge purge;
     struct bytes body = entry->entry.body;
-    enum err err = ERR_OK;
 
     if (entry->entry.type != ENTRY_COMMAND || entry->operations > 0 ||
         body.size < ENTRY_SALT_SIZE ||
@@ -135,10 +135,10 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     if (purge_decode(body, true, &purge) != ERR_OK) {
         return ERR_OK; /* The servers rejected this entry. */
     }
-    for (uint32_t i = 0; err == ERR_OK && i < purge.count; i++) {
-        err = store_remains(redacted, entry, purge.indices[i], purge.taken[i]);
+    for (uint32_t i = 0; i < purge.count; i++) {
+        TRY(store_remains(redacted, entry, purge.indices[i], purge.taken[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err scan_range(
@@ -163,14 +163,8 @@ static enum err collect(struct redacted *redacted, const struct past_log *log, u
     if (err != ERR_OK || (index + 1 >= redacted->first && last == redacted->last)) {
         return err;
     }
-    err = scan_range(redacted, log, index + 1, redacted->first - 1);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = scan_range(redacted, log, redacted->last + 1, last);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(scan_range(redacted, log, index + 1, redacted->first - 1));
+    TRY(scan_range(redacted, log, redacted->last + 1, last));
     redacted->first = index < redacted->first ? index + 1 : redacted->first;
     redacted->last = last;
     return ERR_OK;
@@ -199,16 +193,11 @@ static enum err read_remains(struct redacted *redacted, const struct past_log *l
         holder = redacted->cached[i].index == remains->holder ? &redacted->cached[i] : holder;
     }
     if (holder == NULL) {
-        enum err err;
-
         holder = &redacted->cached[redacted->loads++ % REDACTED_CACHED];
         holder->index = 0;
         holder->body.size_max = ENTRY_BODY_MAX;
         buffer_clear(&holder->body);
-        err = past_log_read_to(log, remains->holder, remains->holder, copy_body, &holder->body);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(past_log_read_to(log, remains->holder, remains->holder, copy_body, &holder->body));
         holder->index = remains->holder;
     }
     if (holder->body.size < (size_t)remains->offset + remains->size) {
@@ -245,11 +234,8 @@ enum err redacted_is_superseded(struct redacted *redacted, const struct past_log
     uint64_t index, uint64_t holder, bool *out_is_superseded)
 {
     const struct remains *remains;
-    enum err err = collect(redacted, log, holder);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(collect(redacted, log, holder));
     remains = find_remains(redacted, index);
     *out_is_superseded = remains != NULL && remains->holder > holder;
     return ERR_OK;
@@ -318,11 +304,9 @@ bool redacted_adapt_operation(
 static enum err encode_again(const struct command_reader *reader,
     const struct operation *operations, uint32_t count, struct buffer *out)
 {
-    enum err err = command_encode(operations, count, out);
-
-    return err == ERR_OK && reader->guards.size > 0
-               ? buffer_append(out, reader->guards.base, reader->guards.size)
-               : err;
+    TRY(command_encode(operations, count, out));
+    return reader->guards.size > 0 ? buffer_append(out, reader->guards.base, reader->guards.size)
+                                   : ERR_OK;
 }
 
 enum err redacted_body(const struct state *state, struct command_reader *reader, struct buffer *out)
@@ -338,7 +322,9 @@ enum err redacted_body(const struct state *state, struct command_reader *reader,
         redacted_substitute(&operations[i], before);
         (void)redacted_adapt_operation(&operations[i], before, &arena);
     }
-    err = err == ERR_OK ? encode_again(reader, operations, count, out) : err;
+    if (err == ERR_OK) {
+        err = encode_again(reader, operations, count, out);
+    }
     free(operations);
     return err;
 }
@@ -356,9 +342,9 @@ enum err redacted_adapt_body(
         is_any |=
             redacted_adapt_operation(&operations[i], state_get(state, &operations[i].key), &arena);
     }
-    err = err != ERR_OK ? err
-          : is_any      ? encode_again(reader, operations, count, out)
-                        : ERR_NOT_FOUND;
+    if (err == ERR_OK) {
+        err = is_any ? encode_again(reader, operations, count, out) : ERR_NOT_FOUND;
+    }
     free(operations);
     return err;
 }

@@ -5,6 +5,7 @@
  */
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
+#include "base/try.h"
 #include "history/replay/entries/redacted.h"
 #include "schema/tree.h"
 #include "state/delta.h"
@@ -189,10 +190,10 @@ enum err redacted_edit(struct bytes stub, struct bytes delta, struct buffer *out
     AUTO(arena_deinit) struct arena arena = {.size_max = DOC_SIZE_MAX};
     struct editor editor = {0};
     struct doc object;
-    enum err err = doc_msgpack_decode(stub, &arena, &object, NULL);
 
-    if (err != ERR_OK || object.type != DOC_OBJECT) {
-        return err != ERR_OK ? err : ERR_MALFORMED;
+    TRY(doc_msgpack_decode(stub, &arena, &object, NULL));
+    if (object.type != DOC_OBJECT) {
+        return ERR_MALFORMED;
     }
     tree_init(&editor.tree, &arena);
     pack_reader_init(&editor.delta, delta);
@@ -209,6 +210,7 @@ enum err redacted_edit(struct bytes stub, struct bytes delta, struct buffer *out
         }
     }
     mark(&editor.tree, &object);
-    err = editor.tree.err != ERR_OK ? editor.tree.err : pack_reader_end(&editor.delta);
-    return err == ERR_OK ? doc_msgpack_encode(&object, DOC_WALK_AS_IS, out) : err;
+    TRY(editor.tree.err);
+    TRY(pack_reader_end(&editor.delta));
+    return doc_msgpack_encode(&object, DOC_WALK_AS_IS, out);
 }

@@ -2,6 +2,7 @@
 #include "history/replay/entries/status_delta.h"
 
 #include "base/text.h"
+#include "base/try.h"
 
 static const uint8_t map_edit[] = {0x92, 0x02}; /* The start of [2, delta]. */
 
@@ -87,36 +88,34 @@ bool status_delta_find_field(struct bytes delta, status_delta_field_fn on_field,
 static enum err write_others(struct bytes delta, bool is_top, struct pack_writer *writer)
 {
     struct pack_reader reader;
-    enum err err = ERR_OK;
 
     pack_reader_init(&reader, delta);
     pack_write_map(writer, count_others(delta, is_top));
-    for (uint32_t left = pack_read_map(&reader, UINT32_MAX); err == ERR_OK && left > 0; left--) {
+    for (uint32_t left = pack_read_map(&reader, UINT32_MAX); left > 0; left--) {
         const struct edit edit = read_edit(&reader, is_top);
 
-        err = pack_reader_result(&reader);
-        if (err != ERR_OK || is_status(&edit, is_top)) {
+        TRY(pack_reader_result(&reader));
+        if (is_status(&edit, is_top)) {
             continue;
         }
         pack_write_str(writer, edit.key);
         if (edit.metadata.size > 0) {
             pack_write_raw(writer, bytes_of(map_edit, sizeof map_edit));
-            err = write_others(edit.metadata, false, writer);
+            TRY(write_others(edit.metadata, false, writer));
         } else {
             pack_write_raw(writer, edit.value);
         }
     }
-    return err == ERR_OK ? pack_reader_end(&reader) : err;
+    return pack_reader_end(&reader);
 }
 
 enum err status_delta_strip(struct bytes delta, struct buffer *out)
 {
     struct pack_writer writer;
-    enum err err;
 
     pack_writer_init(&writer, out);
-    err = write_others(delta, true, &writer);
-    return err == ERR_OK ? pack_writer_result(&writer) : err;
+    TRY(write_others(delta, true, &writer));
+    return pack_writer_result(&writer);
 }
 
 struct bytes status_delta_removal(void)

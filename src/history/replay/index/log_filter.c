@@ -2,6 +2,7 @@
 #include "history/replay/index/log_filter.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/entries/command_body.h"
 #include "history/replay/entries/status_delta.h"
 
@@ -52,8 +53,9 @@ static enum err narrow_to_key(struct log_filter *log_filter, struct bytes key, u
 {
     const struct status_fields *fields = log_filter->uses_edits ? log_filter->fields : NULL;
     const uint32_t candidates = *blocks;
-    enum err err = narrow(log_filter, key_type(log_filter), key, blocks);
+    enum err err = ERR_OK;
 
+    TRY(narrow(log_filter, key_type(log_filter), key, blocks));
     for (uint32_t i = 0; err == ERR_OK && fields != NULL && i < fields->count; i++) {
         uint32_t found = candidates;
         uint8_t text[8];
@@ -86,7 +88,6 @@ static enum err narrow_to_scope(
 {
     struct object_key common;
     struct bytes resource;
-    enum err err = ERR_OK;
 
     past_scope_common(scope, &common, &resource);
     if (scope->excludes_noise && past_scope_is_noise(&common)) {
@@ -96,16 +97,10 @@ static enum err narrow_to_scope(
         return narrow_to_key(log_filter, scope->key, blocks);
     }
     if (resource.size > 0) {
-        err = narrow(log_filter, LOG_INDEX_RESOURCE, resource, blocks);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(narrow(log_filter, LOG_INDEX_RESOURCE, resource, blocks));
     }
     if (common.namespace.size > 0 || namespace_type(log_filter, scope) != LOG_INDEX_NAMESPACE) {
-        err = narrow(log_filter, namespace_type(log_filter, scope), common.namespace, blocks);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(narrow(log_filter, namespace_type(log_filter, scope), common.namespace, blocks));
     }
     return scope->keys != NULL && scope->keys_count <= KEYS_MAX
                ? narrow_to_keys(log_filter, scope, blocks)
@@ -127,32 +122,25 @@ static enum err find_blocks(struct log_filter *log_filter)
         err = narrow_to_scope(log_filter, at, &blocks);
         log_filter->blocks |= blocks;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (who != NULL && who->actor.size > 0) {
-        err = narrow(log_filter, LOG_INDEX_ACTOR, who->actor, &log_filter->blocks);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(narrow(log_filter, LOG_INDEX_ACTOR, who->actor, &log_filter->blocks));
     }
     if (who != NULL && who->session.size > 0) {
-        err = narrow(log_filter, LOG_INDEX_SESSION, who->session, &log_filter->blocks);
+        TRY(narrow(log_filter, LOG_INDEX_SESSION, who->session, &log_filter->blocks));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Load `blocks` from the log index that covers entry `index`. */
 static enum err load_blocks(struct log_filter *log_filter, uint64_t index)
 {
-    enum err err;
-
     if (log_filter->store.last == log_index_last_entry(index)) {
         return ERR_OK;
     }
     log_filter->store.log = log_filter->log;
-    err = log_index_store_open(&log_filter->store, index);
-    return err == ERR_OK ? find_blocks(log_filter) : err;
+    TRY(log_index_store_open(&log_filter->store, index));
+    return find_blocks(log_filter);
 }
 
 static bool may_have(const struct log_filter *log_filter, uint64_t index)
@@ -294,7 +282,6 @@ static enum err filter_entry(void *data, const struct archive_entry *entry)
     struct entry_header header;
     struct log_filter_match match = {.entry = entry, .header = &header};
     bool has_effect = false;
-    enum err err;
 
     if (entry->operations == 0 || is_other_object(log_filter->scope, entry) ||
         lacks_text(scan, entry)) {
@@ -307,22 +294,13 @@ static enum err filter_entry(void *data, const struct archive_entry *entry)
         (log_filter->who != NULL && is_other_author(log_filter->who, &header))) {
         return ERR_OK;
     }
-    err = redacted_open(
-        &log_filter->entry_outcome->purged, log_filter->log, entry, header.kind, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = collect_operations(log_filter, &body, &match);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(redacted_open(
+        &log_filter->entry_outcome->purged, log_filter->log, entry, header.kind, &body));
+    TRY(collect_operations(log_filter, &body, &match));
     if (match.count > 0 && (log_filter->who == NULL ||
                                author_filter_matches(log_filter->who, &header, match.origin))) {
-        err = entry_outcome_effect(
-            log_filter->entry_outcome, log_filter->log, entry->index, &has_effect);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(entry_outcome_effect(
+            log_filter->entry_outcome, log_filter->log, entry->index, &has_effect));
     }
     return has_effect ? scan->on_match(scan->data, &match) : ERR_OK;
 }
@@ -334,17 +312,16 @@ enum err log_filter_read(struct log_filter *log_filter, uint64_t first, uint64_t
         .text = common_text(log_filter),
         .on_match = on_match,
         .data = data};
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && first <= last) {
+    while (first <= last) {
         uint64_t end = (first - 1) / LOG_INDEX_BLOCK * LOG_INDEX_BLOCK + LOG_INDEX_BLOCK;
 
-        err = load_blocks(log_filter, first);
-        if (err == ERR_OK && may_have(log_filter, first)) {
-            err = past_log_read_to(
-                log_filter->log, first, end < last ? end : last, filter_entry, &scan);
+        TRY(load_blocks(log_filter, first));
+        if (may_have(log_filter, first)) {
+            TRY(past_log_read_to(
+                log_filter->log, first, end < last ? end : last, filter_entry, &scan));
         }
         first = end + 1;
     }
-    return err;
+    return ERR_OK;
 }

@@ -2,6 +2,7 @@
 #include "history/replay/index/log_index_store.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 
 void log_index_store_deinit(struct log_index_store *store)
 {
@@ -77,10 +78,11 @@ bool log_index_store_has_reads(struct log_index_store *store)
 
 static enum err open_body(struct log_index_store *store, uint64_t index)
 {
-    enum err err = log_index_store_open(store, index);
+    enum err err;
 
-    if (err != ERR_OK || store->has_body) {
-        return err;
+    TRY(log_index_store_open(store, index));
+    if (store->has_body) {
+        return ERR_OK;
     }
     err = store->is_there ? read_part(store, LOG_INDEX_HEADER_SIZE, LOG_INDEX_BODY_SIZE)
                           : ERR_NOT_FOUND;
@@ -93,23 +95,17 @@ static enum err open_body(struct log_index_store *store, uint64_t index)
 
 enum err log_index_store_effect(struct log_index_store *store, uint64_t index, bool *out_has_effect)
 {
-    enum err err = open_body(store, index);
-
-    if (err == ERR_OK) {
-        *out_has_effect = log_index_has_effect(&store->body, index);
-    }
-    return err;
+    TRY(open_body(store, index));
+    *out_has_effect = log_index_has_effect(&store->body, index);
+    return ERR_OK;
 }
 
 enum err log_index_store_block(
     struct log_index_store *store, uint64_t index, struct log_index_block *out_block)
 {
-    enum err err = open_body(store, index);
-
-    if (err == ERR_OK) {
-        *out_block = store->body.blocks[log_index_block(index)];
-    }
-    return err;
+    TRY(open_body(store, index));
+    *out_block = store->body.blocks[log_index_block(index)];
+    return ERR_OK;
 }
 
 enum err log_index_store_read(const struct past_log *log, enum log_index_term_type type,
@@ -121,10 +117,7 @@ enum err log_index_store_read(const struct past_log *log, enum log_index_term_ty
     for (; err == ERR_OK && first <= last; first = log_index_last_entry(first) + 1) {
         uint32_t blocks = 0;
 
-        err = log_index_store_open(&store, first);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(log_index_store_open(&store, first));
         err = log_index_store_find(&store, type, bytes_of(NULL, 0), &blocks);
         if (err == ERR_OK && blocks != 0) {
             err =

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "history/incidents/symptoms/symptom.h"
 #include "history/replay/entries/access_record.h"
 #include "history/replay/entries/command_body.h"
@@ -101,12 +102,8 @@ static enum err index_changes(
     struct command_reader reader;
     struct operation operation;
     struct origin origin;
-    enum err err =
-        redacted_open(&builder->entry_outcome->purged, builder->log, entry, header->kind, &body);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(redacted_open(&builder->entry_outcome->purged, builder->log, entry, header->kind, &body));
     log_index_draft_mark_changed(&builder->draft, entry->index);
     add_some(builder, LOG_INDEX_ACTOR, header->actor.user);
     add_some(builder, LOG_INDEX_ACTOR, header->causes.reactor);
@@ -146,7 +143,6 @@ static enum err index_entry(void *data, const struct archive_entry *entry)
     struct entry_header header;
     struct origin marker;
     bool has_effect = false;
-    enum err err = ERR_OK;
 
     builder->index = entry->index;
     block->revision = entry->revision + entry->operations - 1;
@@ -166,9 +162,9 @@ static enum err index_entry(void *data, const struct archive_entry *entry)
         add(builder, LOG_INDEX_REDACTION, bytes_of(NULL, 0));
     }
     if (entry->operations > 0) {
-        err = entry_outcome_effect(builder->entry_outcome, builder->log, entry->index, &has_effect);
+        TRY(entry_outcome_effect(builder->entry_outcome, builder->log, entry->index, &has_effect));
     }
-    return err == ERR_OK && has_effect ? index_changes(builder, entry, &header) : err;
+    return has_effect ? index_changes(builder, entry, &header) : ERR_OK;
 }
 
 static void add_marker(struct log_index_draft *draft, enum log_index_term_type type)
@@ -240,10 +236,10 @@ static enum err replay_outcomes(
     struct log_indexer *log_indexer, const struct past_log *log, uint64_t recorded)
 {
     AUTO(entry_outcome_deinit) struct entry_outcome entry_outcome = {0};
-    enum err err = entry_outcome_replay(
-        &entry_outcome, log, log_index_last_entry(recorded) - LOG_INDEX_ENTRIES + 1, recorded);
 
-    return err == ERR_OK ? effects_copy(&entry_outcome.played, &log_indexer->learnt) : err;
+    TRY(entry_outcome_replay(
+        &entry_outcome, log, log_index_last_entry(recorded) - LOG_INDEX_ENTRIES + 1, recorded));
+    return effects_copy(&entry_outcome.played, &log_indexer->learnt);
 }
 
 static enum err choose(struct log_indexer *log_indexer, const struct past_log *log, uint64_t end)
@@ -251,23 +247,20 @@ static enum err choose(struct log_indexer *log_indexer, const struct past_log *l
     uint64_t recorded = log->effects != NULL ? log->effects->after : end;
     uint64_t base = log_indexer->base;
     bool is_missing = false;
-    enum err err = ERR_OK;
 
     if (log->effects != NULL && recorded % LOG_INDEX_ENTRIES != 0 &&
         end < log_index_last_entry(recorded) &&
         base <= log_index_last_entry(recorded) - LOG_INDEX_ENTRIES) {
         return replay_outcomes(log_indexer, log, recorded);
     }
-    err =
-        find_missing(log, recorded > base ? recorded : base, end, &log_indexer->newer, &is_missing);
-    if (err != ERR_OK || is_missing) {
-        return err == ERR_OK ? build_index(log_indexer, log, log_indexer->newer + LOG_INDEX_ENTRIES)
-                             : err;
+    TRY(find_missing(
+        log, recorded > base ? recorded : base, end, &log_indexer->newer, &is_missing));
+    if (is_missing) {
+        return build_index(log_indexer, log, log_indexer->newer + LOG_INDEX_ENTRIES);
     }
-    err = find_missing(log, base, end, &log_indexer->older, &is_missing);
-    if (err != ERR_OK || is_missing) {
-        return err == ERR_OK ? build_index(log_indexer, log, log_indexer->older + LOG_INDEX_ENTRIES)
-                             : err;
+    TRY(find_missing(log, base, end, &log_indexer->older, &is_missing));
+    if (is_missing) {
+        return build_index(log_indexer, log, log_indexer->older + LOG_INDEX_ENTRIES);
     }
     entry_outcome_deinit(&log_indexer->entry_outcome);
     return ERR_OK;
@@ -283,12 +276,8 @@ enum err log_indexer_draft(struct log_indexer *log_indexer, const struct past_lo
     log_indexer->last = 0;
     buffer_deinit(&log_indexer->draft);
     effects_deinit(&log_indexer->learnt);
-    if (err == ERR_OK) {
-        err = past_log_last(log, &end);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(past_log_last(log, &end));
     if (base < log_indexer->base) {
         log_indexer->older = 0; /* The log now starts earlier, so recheck the older indexes. */
     }

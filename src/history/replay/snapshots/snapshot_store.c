@@ -3,20 +3,15 @@
 
 #include "base/auto.h"
 #include "base/memory_budget.h"
+#include "base/try.h"
 
 static enum err get_head(
     const struct past_log *log, uint64_t index, struct snapshot_header *out_head)
 {
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = ARCHIVE_SHELF_PART};
-    enum err err = log->ops->shelf_get(log->archive, index, 0, &encoded);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = snapshot_header_decode(buffer_bytes(&encoded), out_head);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(log->ops->shelf_get(log->archive, index, 0, &encoded));
+    TRY(snapshot_header_decode(buffer_bytes(&encoded), out_head));
     return out_head->index != index ? ERR_CORRUPT : ERR_OK;
 }
 
@@ -35,15 +30,9 @@ enum err snapshot_store_last(
 {
     uint64_t first = 0;
     uint64_t at = 0;
-    enum err err = find_floor(log, &first);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = log->ops->shelf_find(log->archive, index, &at);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_floor(log, &first));
+    TRY(log->ops->shelf_find(log->archive, index, &at));
     if (at < first) {
         return ERR_NOT_FOUND;
     }
@@ -54,17 +43,17 @@ enum err snapshot_store_next(
     const struct past_log *log, uint64_t index, struct snapshot_header *out_head)
 {
     uint64_t at = 0;
-    enum err err = log->ops->shelf_next(log->archive, index, &at);
 
-    return err == ERR_OK ? get_head(log, at, out_head) : err;
+    TRY(log->ops->shelf_next(log->archive, index, &at));
+    return get_head(log, at, out_head);
 }
 
 enum err snapshot_store_first(const struct past_log *log, struct snapshot_header *out_head)
 {
     uint64_t first = 0;
-    enum err err = find_floor(log, &first);
 
-    return err == ERR_OK ? snapshot_store_next(log, first, out_head) : err;
+    TRY(find_floor(log, &first));
+    return snapshot_store_next(log, first, out_head);
 }
 
 enum err snapshot_store_as_of(
@@ -72,20 +61,15 @@ enum err snapshot_store_as_of(
 {
     struct snapshot_header head;
     uint64_t end; /* Snapshots from here on are too late. */
-    enum err err = snapshot_store_first(log, out_head);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(snapshot_store_first(log, out_head));
     if (out_head->time_ms > time_ms) {
         return ERR_NOT_FOUND;
     }
-    err = snapshot_store_last(log, UINT64_MAX - 1, &head);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(snapshot_store_last(log, UINT64_MAX - 1, &head));
     end = head.index + 1;
-    while (err == ERR_OK && end - out_head->index > 1) {
+    while (end - out_head->index > 1) {
         err = snapshot_store_last(log, out_head->index + (end - out_head->index) / 2, &head);
         if (err == ERR_OK && head.index == out_head->index) {
             /* The lower half of the search range has no other snapshot, so try the next one above
@@ -95,13 +79,14 @@ enum err snapshot_store_as_of(
                 return ERR_OK;
             }
         }
-        if (err == ERR_OK && head.time_ms <= time_ms) {
+        TRY(err);
+        if (head.time_ms <= time_ms) {
             *out_head = head;
         } else {
             end = head.index;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err snapshot_store_piece(const struct past_log *log, const struct snapshot_header *head,

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/try.h"
+
 /* Byte offsets in an encoded section. */
 enum { PIECE_AT = 0, KEY_SIZE_AT = 4, KEY_AT = 6 };
 
@@ -16,12 +18,11 @@ void snapshot_toc_deinit(struct snapshot_toc *toc)
 enum err snapshot_toc_add(struct buffer *out, const struct snapshot_section *section)
 {
     uint8_t head[KEY_AT];
-    enum err err;
 
     bytes_put_u32(head + PIECE_AT, section->piece);
     bytes_put_u16(head + KEY_SIZE_AT, (uint16_t)section->key.size);
-    err = buffer_append(out, head, sizeof head);
-    return err == ERR_OK ? buffer_append(out, section->key.base, section->key.size) : err;
+    TRY(buffer_append(out, head, sizeof head));
+    return buffer_append(out, section->key.base, section->key.size);
 }
 
 enum err snapshot_toc_decode(struct snapshot_toc *toc, uint32_t pieces)

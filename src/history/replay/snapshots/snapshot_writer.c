@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "history/replay/index/log_index_store.h"
 #include "history/replay/index/log_indexer.h"
 #include "history/replay/replay.h"
@@ -68,12 +69,11 @@ static enum err measure_to(
 enum err snapshot_writer_add_piece(struct snapshot_writer_draft *draft, struct bytes packed)
 {
     uint8_t size[4];
-    enum err err;
 
     draft->pieces.size_max = PIECES_MAX;
     bytes_put_u32(size, (uint32_t)packed.size);
-    err = buffer_append(&draft->pieces, size, sizeof size);
-    return err == ERR_OK ? buffer_append(&draft->pieces, packed.base, packed.size) : err;
+    TRY(buffer_append(&draft->pieces, size, sizeof size));
+    return buffer_append(&draft->pieces, packed.base, packed.size);
 }
 
 enum err snapshot_writer_add_toc(struct snapshot_writer_draft *draft, struct bytes encoded)
@@ -100,16 +100,12 @@ static enum err add_piece(struct snapshot_writer_draft *draft, struct bytes piec
 static enum err add_section(struct snapshot_writer_draft *draft, struct image_writer *writer,
     size_t size, struct buffer *piece)
 {
-    enum err err = ERR_OK;
-
-    for (; err == ERR_OK && size > 0; size -= piece->size) {
+    for (; size > 0; size -= piece->size) {
         buffer_clear(piece);
-        err = image_writer_next(writer, size < SNAPSHOT_PIECE ? size : SNAPSHOT_PIECE, piece);
-        if (err == ERR_OK) {
-            err = add_piece(draft, buffer_bytes(piece));
-        }
+        TRY(image_writer_next(writer, size < SNAPSHOT_PIECE ? size : SNAPSHOT_PIECE, piece));
+        TRY(add_piece(draft, buffer_bytes(piece)));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* If the table of contents is full, its last section holds all remaining records. */
@@ -142,7 +138,9 @@ static enum err pack_view(struct snapshot_writer_draft *draft, const struct past
             err = log->stop != NULL && beacon_see(log->stop) != 0
                       ? ERR_SHUTDOWN
                       : add_section(draft, writer, size, &piece);
-            err = err == ERR_OK ? begin_section(draft, object) : err;
+            if (err == ERR_OK) {
+                err = begin_section(draft, object);
+            }
             size = 0;
         }
         size +=
@@ -177,10 +175,7 @@ enum err snapshot_writer_draft(
     }
     totals = (struct log_index_totals){.time_ms = before.time_ms,
         .index = before.index >= floor.index ? before.index : floor.index - 1};
-    err = measure_to(log, stat->index, &totals);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(measure_to(log, stat->index, &totals));
     if ((stat->revision - before.revision < SNAPSHOT_WRITER_CHANGES &&
             totals.size < SNAPSHOT_WRITER_BYTES) ||
         before.size_packed > totals.size / SNAPSHOT_WRITER_SHARE) {
@@ -192,7 +187,8 @@ enum err snapshot_writer_draft(
     err = pack_view(
         draft, log, view, before.index == 0 ? UINT64_MAX : totals.size / SNAPSHOT_WRITER_SHARE);
     draft->state_hash.index = draft->head.index;
-    return err == ERR_OK && draft->head.index != 0 ? image_hash(view, draft->state_hash.hash) : err;
+    TRY(err);
+    return draft->head.index != 0 ? image_hash(view, draft->state_hash.hash) : ERR_OK;
 }
 
 enum err snapshot_writer_begin(
@@ -231,7 +227,8 @@ static enum err find_gap(const struct past_log *log, uint64_t from,
     enum err err = log->ops->get_floor(log->archive, &floor);
 
     *out_here = (struct snapshot_header){0};
-    if (err == ERR_OK && (from != 0 || floor.index > 1)) {
+    TRY(err);
+    if (from != 0 || floor.index > 1) {
         err = snapshot_store_next(log, from > floor.index ? from : floor.index - 1, out_here);
     }
     while (err == ERR_OK) {
@@ -257,15 +254,9 @@ static enum err replay_entry(void *data, const struct archive_entry *entry)
 {
     struct gap_fill *gap_fill = data;
     struct replay_step step;
-    enum err err = measure(&gap_fill->totals, entry);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = replay_apply(gap_fill->replay, gap_fill->log, entry, &gap_fill->changes, &step);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(measure(&gap_fill->totals, entry));
+    TRY(replay_apply(gap_fill->replay, gap_fill->log, entry, &gap_fill->changes, &step));
     /* Stop only at an entry with changes, because a state's index is that of its last command. */
     return gap_fill->changes.count > 0 && gap_fill->totals.revision >= gap_fill->revision &&
                    gap_fill->totals.size >= gap_fill->size
@@ -283,9 +274,7 @@ static enum err replay_gap(const struct snapshot_header *here, const struct snap
     gap_fill->totals.time_ms = here->time_ms;
     gap_fill->revision = here->revision + SNAPSHOT_WRITER_CHANGES;
     gap_fill->size = here->size_packed * SNAPSHOT_WRITER_SHARE;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (here->index != 0) {
         err = replay_load_snapshot(gap_fill->replay, gap_fill->log, here);
     }
@@ -371,9 +360,9 @@ enum err snapshot_writer_store(struct snapshot_writer_draft *draft, const struct
     if (*out_done) {
         err = snapshot_header_encode(&draft->head, &head);
         parts[0] = buffer_bytes(&head);
-        return err != ERR_OK         ? err
-               : draft->replaced > 0 ? replace(draft, ops, archive, parts[0])
-                                     : ops->shelf_put(archive, draft->head.index, 0, parts, 1);
+        TRY(err);
+        return draft->replaced > 0 ? replace(draft, ops, archive, parts[0])
+                                   : ops->shelf_put(archive, draft->head.index, 0, parts, 1);
     }
     while (count < BATCH_PIECES && draft->next < draft->head.pieces) {
         parts[count++] = next_piece(draft);

@@ -4,6 +4,7 @@
 #include "base/pack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"
@@ -219,14 +220,12 @@ static enum err put_new(struct writing *writing, enum builtin builtin, const str
     const struct schema_kind *kind = builtin_kind(builtin);
     uint8_t *uid = arena_alloc(writing->source.arena, UUID_SIZE);
     struct doc doc;
-    enum err err = uid == NULL ? ERR_NO_MEMORY : writing->tree.err;
 
-    if (err == ERR_OK) {
-        err = schema_decode(kind->object, raw, writing->source.arena, &doc, NULL, NULL);
+    if (uid == NULL) {
+        return ERR_NO_MEMORY;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(writing->tree.err);
+    TRY(schema_decode(kind->object, raw, writing->source.arena, &doc, NULL, NULL));
     writing->source.on_chance_wanted(writing->source.data, uid, UUID_SIZE);
     uuid_stamp(uid);
     return writing_put(writing, kind, NULL, uid, &doc);
@@ -298,7 +297,6 @@ static enum err put_events(
 {
     struct bytes message = GET_TEXT(&deadline->doc, RollbackDeadline.status.message);
     struct affected_namespaces affected = {0};
-    enum err err = ERR_OK;
 
     add_namespaces(&affected, GET(&deadline->doc, RollbackDeadline.spec.objects));
     add_namespaces(&affected, GET(&deadline->doc, RollbackDeadline.spec.workloads));
@@ -310,15 +308,15 @@ static enum err put_events(
     if (affected.count == 0) {
         return put_event(deadline, writing, reason, bytes_of_string("default"), message);
     }
-    for (uint32_t i = 0; err == ERR_OK && i < affected.count; i++) {
+    for (uint32_t i = 0; i < affected.count; i++) {
         const struct object_key key = {
             .resource = bytes_of_string("namespaces"), .name = affected.names[i]};
 
         if (view_get(writing->source.view, &key) != NULL) {
-            err = put_event(deadline, writing, reason, key.name, message);
+            TRY(put_event(deadline, writing, reason, key.name, message));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* NULL: the new status needs no Event. */
@@ -347,16 +345,16 @@ enum err rollback_deadline_write(struct rollback_deadline *deadline, struct writ
     enum err err = deadline->tree->err;
 
     if (deadline->object == NULL) {
-        return err == ERR_OK ? put_new(writing, KIND_ROLLBACK_DEADLINE, &deadline->doc) : err;
+        TRY(err);
+        return put_new(writing, KIND_ROLLBACK_DEADLINE, &deadline->doc);
     }
     /* The deadline was created by the first operation of the change that it guards. */
     set_status(deadline, FIELD(RollbackDeadlineStatus.appliedRevision),
         doc_uint(object_created_revision(deadline->object)));
-    if (deadline->tree->err != ERR_OK) {
-        return deadline->tree->err;
-    }
+    TRY(deadline->tree->err);
     err = writing_put(
         writing, builtin_kind(KIND_ROLLBACK_DEADLINE), deadline->object, NULL, &deadline->doc);
     reason = event_reason(deadline);
-    return err == ERR_OK && reason != NULL ? put_events(deadline, writing, reason) : err;
+    TRY(err);
+    return reason != NULL ? put_events(deadline, writing, reason) : ERR_OK;
 }

@@ -4,6 +4,7 @@
 #include "base/doc_yaml.h"
 #include "base/shown_text.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "history/diff/diff_patch.h"
 #include "history/releases/undo/release_undo.h"
@@ -93,9 +94,12 @@ static enum err write_comment(const struct rollback_step *step, const char *what
         step->kind->custom != NULL ? step->kind->group : "", TEXT_OF(step->key.name),
         step->key.namespace.size > 0 ? " -n " : "", TEXT_OF(step->key.namespace),
         why.size > 0 ? ": " : "", TEXT_OF(why));
-    enum err err = line.size == 0 ? ERR_NO_MEMORY : shown_text_append(line, false, out);
 
-    return err == ERR_OK ? buffer_append(out, "\n", 1) : err;
+    if (line.size == 0) {
+        return ERR_NO_MEMORY;
+    }
+    TRY(shown_text_append(line, false, out));
+    return buffer_append(out, "\n", 1);
 }
 
 static enum err write_step(
@@ -103,7 +107,6 @@ static enum err write_step(
 {
     struct doc manifest;
     struct tree tree = {.arena = arena};
-    enum err err;
 
     if (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) {
         return write_comment(step, "kubectl delete", bytes_of(NULL, 0), arena, out);
@@ -115,8 +118,9 @@ static enum err write_step(
             arena, out);
     }
     manifest = manifest_of(&tree, step);
-    err = tree.err == ERR_OK ? buffer_append(out, "---\n", strlen("---\n")) : tree.err;
-    return err == ERR_OK ? doc_yaml_encode(&manifest, out) : err;
+    TRY(tree.err);
+    TRY(buffer_append(out, "---\n", strlen("---\n")));
+    return doc_yaml_encode(&manifest, out);
 }
 
 enum err rollback_manifests_write(

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/diff/diff.h"
 #include "history/rollback/rollback_impl.h"
 
@@ -292,7 +293,8 @@ enum err rollback_progress_filter(struct rollback_progress *progress, struct rol
         }
     }
     plan->count = count;
-    return err != ERR_OK ? err : plan->tree.err;
+    TRY(err);
+    return plan->tree.err;
 }
 
 static enum err add_keeps(struct rollback_progress *progress, const struct rollback *entry)
@@ -332,7 +334,8 @@ enum err rollback_progress_predict(struct rollback_progress *progress, const str
         }
     }
     sort(progress);
-    return err == ERR_OK ? add_keeps(progress, entry) : err;
+    TRY(err);
+    return add_keeps(progress, entry);
 }
 
 void rollback_progress_fix(struct rollback_progress *progress)

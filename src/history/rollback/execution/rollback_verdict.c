@@ -2,6 +2,7 @@
 #include "history/rollback/execution/rollback_verdict.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "history/rollback/execution/rollback_deadline.h"
 #include "schema/builtin.h"
@@ -167,7 +168,6 @@ enum err rollback_verdict_log_init(
 {
     const uint32_t count = GET_COUNT(spec, RollbackDeadlineSpec.workloads);
     struct doc references;
-    enum err err;
 
     if (log->count > 0 || count == 0) {
         return ERR_OK;
@@ -178,10 +178,7 @@ enum err rollback_verdict_log_init(
     if (log->workloads == NULL) {
         return ERR_NO_MEMORY;
     }
-    err = doc_copy(GET(spec, RollbackDeadlineSpec.workloads), &log->arena, &references);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_copy(GET(spec, RollbackDeadlineSpec.workloads), &log->arena, &references));
     FOR_EACH (reference, &references) {
         log->workloads[log->count++] =
             (struct rollback_verdict_workload){.key = rollback_deadline_read_key(reference)};

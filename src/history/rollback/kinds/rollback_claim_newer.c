@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/map.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -22,9 +23,7 @@
 /* Collect the last versions of the recreated owners, by uid. */
 static enum err find_owners(const struct rollback_planner *planner, struct map *owners)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; err == ERR_OK && i < planner->rollback->count; i++) {
+    for (uint32_t i = 0; i < planner->rollback->count; i++) {
         const struct rollback_step *step = &planner->rollback->steps[i];
         const struct object *last =
             step->verb == ROLLBACK_UNDELETE && step->kind->custom != NULL && step->keeps_status
@@ -36,11 +35,11 @@ static enum err find_owners(const struct rollback_planner *planner, struct map *
             last = step->replaced;
         }
         if (last != NULL) {
-            err = map_set(
-                owners, bytes_of(object_uid(last), OBJECT_UID_SIZE), (void *)(uintptr_t)last);
+            TRY(map_set(
+                owners, bytes_of(object_uid(last), OBJECT_UID_SIZE), (void *)(uintptr_t)last));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* If neither state has the claim, add an empty object with its key and uid, for the lookup. Its
@@ -146,26 +145,25 @@ enum err rollback_claim_plan_newer(struct rollback_planner *planner)
     AUTO(map_deinit) struct map owners = {0};
     const struct object *placeholder;
     struct object_map_cursor cursor;
-    enum err err;
 
     if (planner->options->is_exact || view_is_mirror(planner->source->now)) {
         return ERR_OK;
     }
     map_init(&owners, seed, ROLLBACK_STEPS_MAX);
-    err = find_owners(planner, &owners);
-    if (err != ERR_OK || owners.count == 0) {
-        return err;
+    TRY(find_owners(planner, &owners));
+    if (owners.count == 0) {
+        return ERR_OK;
     }
     find_released(planner, KIND_TRASHED_VOLUME, &placeholders);
     find_released(planner, KIND_PERSISTENT_VOLUME, &placeholders);
     object_map_seek(&cursor, &placeholders, bytes_of(NULL, 0));
-    while (err == ERR_OK && (placeholder = object_map_next(&cursor)) != NULL) {
+    while ((placeholder = object_map_next(&cursor)) != NULL) {
         const struct object *claim = rollback_history_last(planner->source->history, placeholder);
 
         if (rollback_is_same_uid(claim, placeholder) && !redacted_is(claim) &&
             is_deleted_with_owner(&owners, claim, object_revision(placeholder))) {
-            err = undelete_with_data(planner, claim);
+            TRY(undelete_with_data(planner, claim));
         }
     }
-    return err != ERR_OK ? err : planner->tree->err;
+    return planner->tree->err;
 }

@@ -6,6 +6,7 @@
 #include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/kinds/rollback_trash.h"
@@ -58,19 +59,18 @@ static enum err plan_claims(struct rollback_planner *planner, struct rollback_st
     const struct rollback_source *source = planner->source;
     const struct object *claim;
     struct view_list claims;
-    enum err err = ERR_OK;
 
     lookup_list(&claims, source->then, KIND_PERSISTENT_VOLUME_CLAIM, set.key.namespace);
-    while (err == ERR_OK && (claim = view_list_next(&claims)) != NULL) {
+    while ((claim = view_list_next(&claims)) != NULL) {
         const struct object_key key = lookup_key(claim);
 
         if (is_used_by(&set, key.name) && view_get(source->now, &key) == NULL &&
             !rollback_is_terminating(claim) && rollback_trash_has_data(source->now, claim) &&
             !has_step(planner->rollback, claim)) {
-            err = rollback_plan_object(planner, builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), &key);
+            TRY(rollback_plan_object(planner, builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), &key));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err rollback_claim_plan_templates(struct rollback_planner *planner)

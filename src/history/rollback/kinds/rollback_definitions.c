@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/map.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/plan/doc_path.h"
@@ -186,19 +187,18 @@ static enum err review_finalizers(
     const struct view *now = review->planner->source->now;
     const struct object *object;
     struct view_list list;
-    enum err err = ERR_OK;
 
     lookup_list_resource(&list, now, named->group, named->plural, bytes_of(NULL, 0));
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    while ((object = view_list_next(&list)) != NULL) {
         const struct object_key key = lookup_key(object);
         const struct schema_kind *kind = registry_kind_of(now, &key);
 
         if (kind != NULL && object_peek_has(object, "metadata", "finalizers")) {
-            err = finalize_first(
-                review, object_custom_stored_kind(object, kind), object, loses_definition);
+            TRY(finalize_first(
+                review, object_custom_stored_kind(object, kind), object, loses_definition));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- All CRDs ---------------------------------------------------------------------------------- */
@@ -217,7 +217,8 @@ static enum err index_step(struct review *review, struct rollback_step *step)
     }
     FOR_EACH (rule, GET_LIST(&step->old, ClusterRole.rules)) {
         FOR_EACH (group, GET_LIST(rule, PolicyRule.apiGroups)) {
-            err = err == ERR_OK ? map_set(&review->groups, doc_bytes(group), step) : err;
+            TRY(err);
+            err = map_set(&review->groups, doc_bytes(group), step);
         }
     }
     return err;
@@ -274,11 +275,12 @@ enum err rollback_definitions_review(struct rollback_planner *planner)
         err = plan->steps[i].now != NULL ? index_step(&review, &plan->steps[i]) : ERR_OK;
     }
     registry_walk_init(&walk, planner->source->now, bytes_of(NULL, 0));
-    while (err == ERR_OK && (entry = registry_walk_next(&walk)) != NULL) {
-        err = review_definition(&review, entry->storage);
+    TRY(err);
+    while ((entry = registry_walk_next(&walk)) != NULL) {
+        TRY(review_definition(&review, entry->storage));
     }
-    for (uint32_t i = 0; err == ERR_OK && i < review.added.count; i++) {
-        err = rollback_add(plan, &review.added.steps[i]);
+    for (uint32_t i = 0; i < review.added.count; i++) {
+        TRY(rollback_add(plan, &review.added.steps[i]));
     }
-    return err == ERR_OK ? planner->tree->err : err;
+    return planner->tree->err;
 }

@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/releases/undo/release_undo.h"
 #include "schema/field/field.h"
 #include "state/registry/type_registry.h"
@@ -35,11 +36,8 @@ static enum err add_line(struct rollback_planner *planner, enum rollback_effect 
     const struct object *object, struct bytes why)
 {
     struct rollback_consequence line = {.effect = effect, .why = why};
-    const enum err err = object_key_decode(object_key_encoded(object), &line.key);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(object_key_encoded(object), &line.key));
     line.kind = registry_kind_of(planner->source->now, &line.key);
     return line.kind != NULL ? rollback_add_consequence(planner->rollback, &line) : ERR_OK;
 }
@@ -170,12 +168,13 @@ static enum err find_partial(struct rollback_planner *planner, struct map *parti
             planner, &reverted, object_map_get(then, object_key_encoded(object)), object, partial);
     }
     object_map_seek(&cursor, then, bytes_of_string(""));
-    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
+    TRY(err);
+    while ((object = object_map_next(&cursor)) != NULL) {
         if (object_map_get(now, object_key_encoded(object)) == NULL) {
-            err = examine(planner, &reverted, object, NULL, partial);
+            TRY(examine(planner, &reverted, object, NULL, partial));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Warnings ---------------------------------------------------------------------------------- */
@@ -189,11 +188,11 @@ static enum err add_beliefs(struct rollback_planner *planner, const struct objec
     AUTO(map_deinit) struct map owners = {0};
     AUTO(map_deinit) struct map partial = {0};
     bool is_examined = false;
-    enum err err = ERR_OK;
+    enum err err;
 
     init_map(&owners, view);
     init_map(&partial, view);
-    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+    for (uint32_t i = 0; i < plan->count; i++) {
         const struct rollback_step *step = &plan->steps[i];
         const struct object *object = step->now != NULL ? step->now : step->then;
         const struct bytes owner = release_undo_owner(planner->tree, object);
@@ -211,18 +210,18 @@ static enum err add_beliefs(struct rollback_planner *planner, const struct objec
         }
         views.is_whole = is_examined && map_get(&partial, owner) == NULL;
         belief = release_undo_belief(planner->tree, &views, object);
-        if (err == ERR_OK && belief.record != NULL) {
-            err = add_line(planner, ROLLBACK_WARNS, belief.record, belief.text);
+        TRY(err);
+        if (belief.record != NULL) {
+            TRY(add_line(planner, ROLLBACK_WARNS, belief.record, belief.text));
         }
     }
-    return err == ERR_OK ? planner->tree->err : err;
+    return planner->tree->err;
 }
 
 enum err rollback_releases_review(struct rollback_planner *planner)
 {
     AUTO(object_map_deinit) struct object_map planned = {0}; /* As far as Helm's records go. */
     const struct rollback *plan = planner->rollback;
-    enum err err = ERR_OK;
 
     if (planner->source->is_fork || planner->options->is_exact) {
         return ERR_OK;
@@ -237,10 +236,10 @@ enum err rollback_releases_review(struct rollback_planner *planner)
             put(&planned, object_key_encoded(step->then), step->then);
         }
     }
-    for (uint32_t i = plan->count; err == ERR_OK && i-- > 0;) {
+    for (uint32_t i = plan->count; i-- > 0;) {
         if (restores_record(&plan->steps[i])) {
-            err = review_record(planner, &planned, i);
+            TRY(review_record(planner, &planned, i));
         }
     }
-    return err == ERR_OK ? add_beliefs(planner, &planned) : err;
+    return add_beliefs(planner, &planned);
 }

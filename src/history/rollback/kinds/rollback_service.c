@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/plan/doc_path.h"
@@ -176,39 +177,34 @@ static enum err put_planned(
         .uid = object_uid(step->now),
         .created_revision = object_revision(step->now),
         .revision = object_revision(step->now)};
-    enum err err = object_doc_pack(&step->wanted, arena, &body);
 
-    if (err == ERR_OK) {
-        parts.body = buffer_bytes(&body);
-        object_unref(object_map_put(map, object_create(&parts)));
-    }
-    return err;
+    TRY(object_doc_pack(&step->wanted, arena, &body));
+    parts.body = buffer_bytes(&body);
+    object_unref(object_map_put(map, object_create(&parts)));
+    return ERR_OK;
 }
 
 enum err rollback_planned_services(
     const struct rollback *rollback, const struct view *now, struct view **out_view)
 {
     AUTO(object_map_deinit) struct object_map map = {0};
-    enum err err = ERR_OK;
 
     object_map_ref(view_map(now), &map);
-    for (uint32_t i = 0; err == ERR_OK && i < rollback->count; i++) {
+    for (uint32_t i = 0; i < rollback->count; i++) {
         const struct rollback_step *step = &rollback->steps[i];
 
         if (step->kind->builtin != KIND_SERVICE) {
             continue;
         }
         if (step->verb == ROLLBACK_RESTORE) {
-            err = put_planned(&map, step, rollback->tree.arena);
+            TRY(put_planned(&map, step, rollback->tree.arena));
         } else if ((step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) &&
                    !object_peek_has(step->now, "metadata", "finalizers")) {
             object_unref(object_map_delete(&map, object_key_encoded(step->now)));
         }
     }
-    if (err == ERR_OK) {
-        *out_view = view_create(&map, view_index(now), NULL, view_stat(now));
-    }
-    return err;
+    *out_view = view_create(&map, view_index(now), NULL, view_stat(now));
+    return ERR_OK;
 }
 
 /* -- The latest allocations -------------------------------------------------------------------- */

@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/replay/entries/redacted.h"
@@ -233,13 +234,9 @@ static enum err restart(struct search *search, const struct object *object)
     if (step.kind == NULL) {
         return err; /* A custom resource has no known way to restart its pods. */
     }
-    if (err == ERR_OK) {
-        err = search->source->open(
-            search->source->data, step.kind, object, rollback->tree.arena, &step.old);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(search->source->open(
+        search->source->data, step.kind, object, rollback->tree.arena, &step.old));
     step.wanted = tree_shallow(&rollback->tree, &step.old);
     set_restart_time(search, &step);
     return rollback_add(rollback, &step);
@@ -296,14 +293,9 @@ static enum err scan_pod(struct search *search, const struct object *object)
     static const field_id lists[] = {FIELD(PodSpec.containers), FIELD(PodSpec.initContainers)};
     struct doc pod;
     const struct doc *spec;
-    enum err err = object_key_decode(object_key_encoded(object), &search->pod);
 
-    if (err == ERR_OK) {
-        err = object_doc_of(object, builtin_kind(KIND_POD), 0, search->rollback->tree.arena, &pod);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(object_key_encoded(object), &search->pod));
+    TRY(object_doc_of(object, builtin_kind(KIND_POD), 0, search->rollback->tree.arena, &pod));
     search->is_reader = search->needs_restart = false;
     if (predates_target(search->source, object, &pod)) {
         return ERR_OK;
@@ -345,7 +337,6 @@ enum err rollback_find_stale_pods(struct rollback *rollback, const struct rollba
         .options = options};
     struct view_list pods;
     const struct object *pod;
-    enum err err = ERR_OK;
 
     if (search.maps.begin == search.maps.end && search.secrets.begin == search.secrets.end) {
         return ERR_OK;
@@ -355,15 +346,13 @@ enum err rollback_find_stale_pods(struct rollback *rollback, const struct rollba
     if (options->restarts) {
         list_planned(&search);
     }
-    while (err == ERR_OK && (pod = view_list_next(&pods)) != NULL) {
+    while ((pod = view_list_next(&pods)) != NULL) {
         struct arena_mark mark = arena_mark(rollback->tree.arena);
-        err = scan_pod(&search, pod);
-        if (err == ERR_OK && !search.is_reader) {
+
+        TRY(scan_pod(&search, pod));
+        if (!search.is_reader) {
             arena_release(rollback->tree.arena, mark);
         }
-    }
-    if (err != ERR_OK) {
-        return err;
     }
     restart_restored(&search);
     return rollback->tree.err;

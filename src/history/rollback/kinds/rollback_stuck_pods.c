@@ -2,6 +2,7 @@
 #include "history/rollback/kinds/rollback_stuck_pods.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/execution/rollback_health.h"
@@ -82,9 +83,9 @@ static enum err add_deletion(struct rollback *plan, const struct object *pod)
         .kind = builtin_kind(KIND_POD),
         .key = lookup_key(pod),
         .now = pod};
-    enum err err = object_doc_of(pod, step.kind, 0, plan->tree.arena, &step.old);
 
-    return err == ERR_OK ? rollback_add(plan, &step) : err;
+    TRY(object_doc_of(pod, step.kind, 0, plan->tree.arena, &step.old));
+    return rollback_add(plan, &step);
 }
 
 enum err rollback_stuck_pods_resolve(struct rollback *plan, const struct rollback_source *source,

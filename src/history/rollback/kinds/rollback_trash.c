@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -103,13 +104,11 @@ enum err rollback_trash_restore(struct writing *writing, const struct object *tr
     uint8_t *uid = arena_alloc(tree->arena, UUID_SIZE);
     const struct doc phase = doc_text("Pending");
     struct doc record, volume;
-    enum err err = uid == NULL ? ERR_NO_MEMORY
-                               : object_doc_of(trashed, builtin_kind(KIND_TRASHED_VOLUME), 0,
-                                     tree->arena, &record);
 
-    if (err != ERR_OK) {
-        return err;
+    if (uid == NULL) {
+        return ERR_NO_MEMORY;
     }
+    TRY(object_doc_of(trashed, builtin_kind(KIND_TRASHED_VOLUME), 0, tree->arena, &record));
     if (!uuid_read(GET_TEXT(&record, TrashedVolume.spec.volumeUID), uid)) {
         return ERR_CORRUPT;
     }
@@ -118,10 +117,8 @@ enum err rollback_trash_restore(struct writing *writing, const struct object *tr
     metadata_set(tree, &volume,
         &(struct metadata){.name = removal.key.name, .uid = uid, .created = writing->now});
     doc_path_set(tree, &volume, "status phase", &phase);
-    if (tree->err != ERR_OK) {
-        return tree->err;
-    }
-    err = writing_put(
-        writing, builtin_kind(KIND_PERSISTENT_VOLUME), held, held == NULL ? uid : NULL, &volume);
-    return err == ERR_OK ? writing_add(writing, &removal) : err;
+    TRY(tree->err);
+    TRY(writing_put(
+        writing, builtin_kind(KIND_PERSISTENT_VOLUME), held, held == NULL ? uid : NULL, &volume));
+    return writing_add(writing, &removal);
 }

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/map.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/apply/kind_order.h"
 #include "schema/builtin.h"
 #include "state/object_peek.h"
@@ -158,7 +159,6 @@ static enum err add_member(struct grouping *grouping, uint32_t index)
     struct member *member = &grouping->members[index];
     const enum builtin kind = step->kind->builtin;
     const bool is_recreated = step->verb == ROLLBACK_UNDELETE && step->then != NULL;
-    enum err err = ERR_OK;
 
     *member =
         (struct member){.phase = awaits_data(grouping, step) ? PHASE_AFTER_RULES : phase_of(step),
@@ -170,10 +170,7 @@ static enum err add_member(struct grouping *grouping, uint32_t index)
         member->phase = PHASE_RULES;
     }
     if (is_recreated) {
-        err = map_set(&grouping->owners, bytes_of(object_uid(step->then), OBJECT_UID_SIZE), member);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(map_set(&grouping->owners, bytes_of(object_uid(step->then), OBJECT_UID_SIZE), member));
     }
     if (member->has_namespace) {
         return map_set(&grouping->namespaces, step->key.name, member);
@@ -264,9 +261,11 @@ static enum err find_groups(struct grouping *grouping)
             err = map_set(&grouping->late_configs, step->key.namespace, step);
         }
     }
+    TRY(err);
     for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
         err = add_member(grouping, i);
     }
+    TRY(err);
     for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
         err = join_related(grouping, i);
         if (plan->moves_allocations && plan->steps[i].kind->builtin == KIND_SERVICE &&
@@ -324,7 +323,6 @@ static enum err join_inputs(
     struct grouping *grouping, uint32_t index, const struct doc *value, enum builtin kind)
 {
     struct arena *arena = grouping->plan->tree.arena;
-    enum err err = ERR_OK;
 
     if (value->type == DOC_STRING && kind != KIND_NONE) {
         const struct bytes name =
@@ -335,17 +333,17 @@ static enum err join_inputs(
         }
         wait_for(grouping, root_of(&grouping->members[index]), map_get(&grouping->inputs, name));
     }
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(value); i++) {
+    for (uint32_t i = 0; i < tree_count(value); i++) {
         if (value->type == DOC_ARRAY) {
-            err = join_inputs(grouping, index, &value->elements[i], kind);
+            TRY(join_inputs(grouping, index, &value->elements[i], kind));
         } else {
             const struct bytes field = doc_key(&value->members[i]);
 
-            err = join_inputs(grouping, index, &value->members[i].value,
-                text_is(field, "name") ? kind : referenced_kind(field));
+            TRY(join_inputs(grouping, index, &value->members[i].value,
+                text_is(field, "name") ? kind : referenced_kind(field)));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A pod keeps the values that it started with. If a ConfigMap, Secret or ServiceAccount is not
@@ -353,9 +351,8 @@ static enum err join_inputs(
 static enum err delay_workloads(struct grouping *grouping)
 {
     const struct rollback *plan = grouping->plan;
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+    for (uint32_t i = 0; i < plan->count; i++) {
         const struct rollback_step *step = &plan->steps[i];
         struct member *root = root_of(&grouping->members[i]);
 
@@ -364,20 +361,23 @@ static enum err delay_workloads(struct grouping *grouping)
             const struct bytes name = input_name(
                 plan->tree.arena, step->kind->builtin, step->key.namespace, step->key.name);
 
-            err = name.size == 0 ? ERR_NO_MEMORY : map_set(&grouping->inputs, name, root);
+            if (name.size == 0) {
+                return ERR_NO_MEMORY;
+            }
+            TRY(map_set(&grouping->inputs, name, root));
         }
     }
-    for (uint32_t i = 0; err == ERR_OK && grouping->inputs.count > 0 && i < plan->count; i++) {
+    for (uint32_t i = 0; grouping->inputs.count > 0 && i < plan->count; i++) {
         const struct rollback_step *step = &plan->steps[i];
         const struct member *root = root_of(&grouping->members[i]);
 
         /* The input may itself be waiting for a Namespace, an admission rule or a webhook. */
         if (rollback_is_workload(step->kind) && !root->has_namespace &&
             root->phase != PHASE_RULES && !may_serve_webhook(grouping, step)) {
-            err = join_inputs(grouping, i, &step->wanted, KIND_NONE);
+            TRY(join_inputs(grouping, i, &step->wanted, KIND_NONE));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Parts ------------------------------------------------------------------------------------- */
@@ -443,7 +443,6 @@ enum err rollback_parts_assign(const struct rollback *plan,
     struct grouping grouping = {.plan = plan,
         .options = options,
         .members = arena_alloc_array(plan->tree.arena, plan->count, sizeof(struct member))};
-    enum err err;
 
     if (grouping.members == NULL) {
         return ERR_NO_MEMORY;
@@ -455,13 +454,8 @@ enum err rollback_parts_assign(const struct rollback *plan,
     map_init(&grouping.late_claims, seed, ROLLBACK_STEPS_MAX);
     map_init(&grouping.late_configs, seed, ROLLBACK_STEPS_MAX);
     map_init(&grouping.inputs, seed, ROLLBACK_STEPS_MAX);
-    err = find_groups(&grouping);
-    if (err == ERR_OK) {
-        err = delay_workloads(&grouping);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_groups(&grouping));
+    TRY(delay_workloads(&grouping));
     *out_count = fill_parts(&grouping);
     for (uint32_t i = 0; i < plan->count; i++) {
         out_parts[i] = root_of(&grouping.members[i])->part;

@@ -5,6 +5,7 @@
 #include "base/doc_json.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum { NAME_SIZE = 4, STEP_TEXT_MAX = 32 << 20 };
 
@@ -64,17 +65,17 @@ enum err rollback_plan_id(struct rollback *rollback, uint64_t revision, struct b
     struct arena *arena = rollback->tree.arena;
     uint8_t hash[SHA256_SIZE] = {0};
     char digits[2 * NAME_SIZE + 1] = "";
-    enum err err =
-        rollback->fork_changes != NULL ? hash_changes(rollback->fork_changes, hash) : ERR_OK;
+    enum err err = ERR_OK;
 
+    if (rollback->fork_changes != NULL) {
+        TRY(hash_changes(rollback->fork_changes, hash));
+    }
     for (uint32_t i = 0; err == ERR_OK && i < rollback->count; i++) {
         struct arena_mark mark = arena_mark(arena);
         err = hash_step(rollback, &rollback->steps[i], hash);
         arena_release(arena, mark);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     for (uint32_t i = 0; i < rollback->consequences_count; i++) {
         if (rollback_loses_data(rollback->consequences[i].effect)) {
             hash_data_loss(&rollback->consequences[i], hash);

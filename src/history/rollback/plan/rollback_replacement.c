@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "base/text_match.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/replay/entries/redacted.h"
@@ -58,7 +59,8 @@ enum err rollback_replacement_reason(struct rollback_planner *planner,
                     TEXT_OF(without_long_value(change.items[i].message)));
         }
     }
-    return change.err != ERR_OK ? change.err : alone.err;
+    TRY(change.err);
+    return alone.err;
 }
 
 bool rollback_replacement_choose(struct rollback_planner *planner,

@@ -2,6 +2,7 @@
 #include "history/rollback/prediction/rollback_consequences_impl.h"
 
 #include "base/map.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/scope/rollback_owner.h"
@@ -73,14 +74,13 @@ static enum err examine_pod(
     struct search *search, const struct object *before, const struct object *after)
 {
     const struct rollback_outcome *outcome = search->outcome;
-    enum err err = ERR_OK;
 
     if (after != NULL && !rollback_is_same_uid(before, after)) {
-        err = count_pod(search, rollback_owner_top(outcome->settled, after), true);
+        TRY(count_pod(search, rollback_owner_top(outcome->settled, after), true));
     }
-    if (err != ERR_OK || before == NULL || rollback_is_terminating(before) ||
+    if (before == NULL || rollback_is_terminating(before) ||
         rollback_is_deleted_in(outcome->planned, before)) {
-        return err;
+        return ERR_OK;
     }
     if (rollback_is_deleted_in(outcome->settled, before)) {
         return count_pod(search, rollback_owner_top(outcome->before, before), false);
@@ -97,19 +97,18 @@ static enum err add_workloads(struct search *search)
     uint32_t cursor = 0;
     struct bytes key;
     void *value;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && map_next(&search->workloads, &cursor, &key, &value)) {
+    while (map_next(&search->workloads, &cursor, &key, &value)) {
         const struct workload *workload = value;
         const struct rollback_consequence consequence = {
             .effect = workload->has_new_pods ? ROLLBACK_RESTARTS_PODS : ROLLBACK_DELETES_PODS,
             .pods = workload->deleted};
 
         if (workload->deleted > 0) {
-            err = rollback_consequences_add(search->plan, workload->object, consequence);
+            TRY(rollback_consequences_add(search->plan, workload->object, consequence));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Jobs -------------------------------------------------------------------------------------- */
@@ -210,13 +209,12 @@ enum err rollback_consequences_find(
         err = add_workloads(&search);
     }
     map_deinit(&search.workloads);
-    if (err == ERR_OK) {
-        err = rollback_consequences_of_operators(plan, outcome);
-    }
+    TRY(err);
+    TRY(rollback_consequences_of_operators(plan, outcome));
     /* `reckon apply` and a fork's plan do not go back in time. */
-    if (err != ERR_OK || plan->fork_changes != NULL ||
+    if (plan->fork_changes != NULL ||
         view_stat(then)->revision >= view_stat(outcome->before)->revision) {
-        return err;
+        return ERR_OK;
     }
     return rollback_consequences_of_rollouts(plan, then, outcome);
 }

@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "schema/field/field.h"
@@ -64,10 +65,9 @@ static enum err add_claims(struct search *search)
     const struct view *view = search->outcome->before;
     struct index_walk walks[OWNER_DEPTH_MAX];
     unsigned depth = 1;
-    enum err err = ERR_OK;
 
     view_find_dependents(&walks[0], view, search->step->now);
-    while (err == ERR_OK && depth > 0) {
+    while (depth > 0) {
         struct object *object = index_walk_next(&walks[depth - 1]);
         struct object_key key;
 
@@ -80,14 +80,14 @@ static enum err add_claims(struct search *search)
         }
         key = lookup_key(object);
         if (key.group.size == 0 && text_is(key.resource, "persistentvolumeclaims")) {
-            err = add_claim(search, object);
+            TRY(add_claim(search, object));
         } else if (key.group.size == 0 && text_is(key.resource, "pods")) {
-            err = add_claims_of_pod(search, object);
+            TRY(add_claims_of_pod(search, object));
         } else if (depth < OWNER_DEPTH_MAX) {
             view_find_dependents(&walks[depth++], view, object);
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static struct bytes status_manager(const struct doc *object)
@@ -108,19 +108,18 @@ static enum err examine_step(struct search *search)
     const struct rollback_step *step = search->step;
     struct bytes manager = status_manager(&step->old);
     struct index_walk dependents;
-    enum err err;
 
     view_find_dependents(&dependents, search->outcome->before, step->now);
     if (tree_count(GET(&step->old, Object.status)) == 0 && index_walk_next(&dependents) == NULL) {
         return ERR_OK;
     }
-    err = rollback_consequences_add(search->plan, step->now,
+    TRY(rollback_consequences_add(search->plan, step->now,
         (struct rollback_consequence){.effect = ROLLBACK_HAS_OPERATOR,
             .kind = step->kind,
             .why = text_format(search->plan->tree.arena,
                 "what its operator (%s%s%.*s) does is not predicted", step->kind->group,
-                manager.size > 0 ? ", field manager " : "", TEXT_OF(manager))});
-    return err == ERR_OK ? add_claims(search) : err;
+                manager.size > 0 ? ", field manager " : "", TEXT_OF(manager))}));
+    return add_claims(search);
 }
 
 enum err rollback_consequences_of_operators(

@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text_match.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/volume/volume_claim.h"
 #include "history/rollback/execution/rollback_health.h"
@@ -49,15 +50,11 @@ static enum err examine_unscheduled(
     struct rollback_consequence consequence = {.effect = ROLLBACK_LACKS_NODES, .pods = 1};
     const struct doc *condition;
     struct doc doc;
-    enum err err;
 
     if (rollback_is_same_uid(pod, rollback_version_in(outcome->before, pod))) {
         return ERR_OK;
     }
-    err = object_doc_of(pod, builtin_kind(KIND_POD), 0, &scratch, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(pod, builtin_kind(KIND_POD), 0, &scratch, &doc));
     condition = condition_find(&doc, "PodScheduled");
     consequence.why = GET_TEXT(condition, Condition.message);
     /* Ignore pods that wait for an unbound claim, because external provisioners are not
@@ -101,8 +98,9 @@ enum err rollback_consequences_of_new_pods(
         err = examine_unscheduled(plan, outcome, object);
     }
     object_map_seek(&cursor, &outcome->refusals, bytes_of(NULL, 0));
-    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
-        err = examine_refusal(plan, outcome, object);
+    TRY(err);
+    while ((object = object_map_next(&cursor)) != NULL) {
+        TRY(examine_refusal(plan, outcome, object));
     }
-    return err;
+    return ERR_OK;
 }

@@ -3,6 +3,7 @@
 #include "history/rollback/prediction/rollback_consequences_impl.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -80,25 +81,23 @@ static enum err add_pods(const struct search *search, const struct object *owner
         .effect = ROLLBACK_KEEPS, .why = bytes_of_string(search->why)};
     const struct object *pod;
     struct index_walk walk;
-    enum err err = ERR_OK;
 
     view_find_dependents(&walk, search->outcome->settled, owner);
-    while (err == ERR_OK && (pod = index_walk_next(&walk)) != NULL) {
+    while ((pod = index_walk_next(&walk)) != NULL) {
         const struct object_key key = lookup_key(pod);
 
         if (key.group.size == 0 && text_is(key.resource, "pods") && !rollback_is_terminating(pod) &&
             is_left_behind(search, pod)) {
-            err = rollback_consequences_add(search->plan, pod, kept);
+            TRY(rollback_consequences_add(search->plan, pod, kept));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err examine(struct search *search, const struct rollback_step *step)
 {
     const struct object *workload = rollback_version_in(search->outcome->settled, step->now), *set;
     struct index_walk walk;
-    enum err err = ERR_OK;
 
     search->why = find_reason(step);
     if (search->why == NULL || workload == NULL) {
@@ -109,22 +108,21 @@ static enum err examine(struct search *search, const struct rollback_step *step)
         return add_pods(search, workload);
     }
     view_find_dependents(&walk, search->outcome->settled, workload);
-    while (err == ERR_OK && (set = index_walk_next(&walk)) != NULL) {
-        err = add_pods(search, set);
+    while ((set = index_walk_next(&walk)) != NULL) {
+        TRY(add_pods(search, set));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err rollback_consequences_of_rollouts(
     struct rollback *plan, const struct view *then, const struct rollback_outcome *outcome)
 {
     struct search search = {.plan = plan, .then = then, .outcome = outcome};
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && outcome->is_complete && i < plan->count; i++) {
+    for (uint32_t i = 0; outcome->is_complete && i < plan->count; i++) {
         if (plan->steps[i].verb == ROLLBACK_RESTORE) {
-            err = examine(&search, &plan->steps[i]);
+            TRY(examine(&search, &plan->steps[i]));
         }
     }
-    return err;
+    return ERR_OK;
 }

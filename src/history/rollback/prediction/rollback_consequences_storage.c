@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/volume/volume_claim.h"
@@ -179,9 +180,8 @@ static enum err add_claims_of_pod(
 {
     const struct object_key of_pod = lookup_key(pod);
     struct object_key key = {.resource = bytes_of_string(CLAIMS), .namespace = of_pod.namespace};
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(templates); i++) {
+    for (uint32_t i = 0; i < tree_count(templates); i++) {
         const struct object *claim;
 
         key.name = text_format(search->tree->arena, "%.*s-%.*s",
@@ -189,10 +189,10 @@ static enum err add_claims_of_pod(
             TEXT_OF(of_pod.name));
         claim = view_get(search->outcome->before, &key);
         if (claim != NULL && !rollback_is_deleted_in(search->outcome->settled, claim)) {
-            err = add_deleted(search, claim);
+            TRY(add_deleted(search, claim));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Report the claims that a blocked StatefulSet scale-down will delete later. An ordered StatefulSet
@@ -205,18 +205,17 @@ static enum err add_postponed(const struct search *search, const struct object *
     struct doc doc = decode(search->tree, set, KIND_STATEFUL_SET);
     const struct doc *spec = GET(&doc, StatefulSet.spec);
     struct index_walk pods;
-    enum err err = ERR_OK;
 
     if (!TEXT_IS(spec, StatefulSetSpec.persistentVolumeClaimRetentionPolicy.whenScaled, "Delete")) {
         return ERR_OK;
     }
     view_find_dependents(&pods, settled, set);
-    while (err == ERR_OK && (pod = index_walk_next(&pods)) != NULL) {
+    while ((pod = index_walk_next(&pods)) != NULL) {
         if (text_is(lookup_key(pod).resource, "pods") && is_surplus(spec, pod)) {
-            err = add_claims_of_pod(search, GET(spec, StatefulSetSpec.volumeClaimTemplates), pod);
+            TRY(add_claims_of_pod(search, GET(spec, StatefulSetSpec.volumeClaimTemplates), pod));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Claims that need a volume ----------------------------------------------------------------- */
@@ -324,21 +323,19 @@ static enum err check_trash(const struct search *search, const struct object *cl
 
 static enum err add_risky_reattachments(struct rollback *plan)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; err == ERR_OK && i < plan->count; i++) {
+    for (uint32_t i = 0; i < plan->count; i++) {
         const struct rollback_step *step = &plan->steps[i];
 
         if (step->volume_risk.size > 0) {
-            err = rollback_add_consequence(
+            TRY(rollback_add_consequence(
                 plan, &(struct rollback_consequence){.effect = ROLLBACK_REUSES_VOLUME,
                           .kind = step->kind,
                           .key = step->key,
                           .volume = lookup_key(step->volume).name,
-                          .why = step->volume_risk});
+                          .why = step->volume_risk}));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Claims that are newer than the target ----------------------------------------------------- */
@@ -369,11 +366,10 @@ static enum err add_newer_claims(const struct search *search)
                                "but may hold an operator's latest data")};
     const struct object *trashed;
     struct view_list trash;
-    enum err err = ERR_OK;
 
     find_operator_namespaces(search, &namespaces);
     lookup_list_all(&trash, search->outcome->before, KIND_TRASHED_VOLUME);
-    while (err == ERR_OK && namespaces.count > 0 && (trashed = view_list_next(&trash)) != NULL) {
+    while (namespaces.count > 0 && (trashed = view_list_next(&trash)) != NULL) {
         struct arena_mark mark = arena_mark(search->tree->arena);
         const struct doc doc = decode(search->tree, trashed, KIND_TRASHED_VOLUME);
         const struct doc *holder = GET(&doc, TrashedVolume.spec.volume.claimRef);
@@ -390,12 +386,12 @@ static enum err add_newer_claims(const struct search *search)
             (view_get(planned, &warning.key) == NULL ||
                 view_get(search->outcome->before, &warning.key) != NULL) &&
             view_get(search->then, &warning.key) == NULL) {
-            err = rollback_add_consequence(search->plan, &warning);
+            TRY(rollback_add_consequence(search->plan, &warning));
         } else {
             arena_release(search->tree->arena, mark);
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Incomplete simulations -------------------------------------------------------------------- */
@@ -426,29 +422,28 @@ static enum err assume_the_worst(const struct search *search)
         .why = bytes_of_string("may be deleted with its data: the prediction is incomplete")};
     struct view_list claims;
     const struct object *claim;
-    enum err err = ERR_OK;
 
     lookup_list_all(&claims, outcome->before, KIND_PERSISTENT_VOLUME_CLAIM);
-    while (err == ERR_OK && (claim = view_list_next(&claims)) != NULL) {
+    while ((claim = view_list_next(&claims)) != NULL) {
         if ((is_global || is_in_namespaces(&namespaces, outcome->before, claim)) &&
             !rollback_is_deleted_in(outcome->settled, claim) &&
             is_deleted_with_claim(volume_of(outcome, claim)) && !is_ephemeral(search, claim)) {
             consequence.volume = object_peek_text(claim, "spec", "volumeName");
-            err = rollback_consequences_add(search->plan, claim, consequence);
+            TRY(rollback_consequences_add(search->plan, claim, consequence));
         }
     }
     consequence = (struct rollback_consequence){.effect = ROLLBACK_REUSES_VOLUME,
         .why = bytes_of_string("may get another claim's data: the prediction is incomplete")};
-    for (uint32_t i = 0; err == ERR_OK && search->used.count > 0 && i < search->plan->count; i++) {
+    for (uint32_t i = 0; search->used.count > 0 && i < search->plan->count; i++) {
         const struct rollback_step *step = &search->plan->steps[i];
 
         consequence.kind = step->kind;
         consequence.key = step->key;
         if (GET_COUNT(&step->wanted, StatefulSet.spec.volumeClaimTemplates) > 0) {
-            err = rollback_add_consequence(search->plan, &consequence);
+            TRY(rollback_add_consequence(search->plan, &consequence));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- All claims -------------------------------------------------------------------------------- */
@@ -498,7 +493,8 @@ enum err rollback_consequences_of_claims(
         err = assume_the_worst(&search);
     }
     object_map_deinit(&search.used);
-    return err != ERR_OK ? err : plan->tree.err;
+    TRY(err);
+    return plan->tree.err;
 }
 
 /* -- Changes since the simulation -------------------------------------------------------------- */

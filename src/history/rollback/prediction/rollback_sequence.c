@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
@@ -53,13 +54,12 @@ static enum err add_step(struct rollback_sequence *sequence, const struct rollba
 {
     const struct rollback_step own = {
         .verb = step->verb, .kind = step->kind, .key = copy_key(&sequence->plan.tree, &step->key)};
-    const enum err err = rollback_add(&sequence->plan, &own);
 
-    if (err == ERR_OK &&
-        (step->kind->builtin == KIND_SERVICE || rollback_is_workload(step->kind))) {
+    TRY(rollback_add(&sequence->plan, &own));
+    if (step->kind->builtin == KIND_SERVICE || rollback_is_workload(step->kind)) {
         return map_set(&sequence->restarted, own.key.namespace, sequence);
     }
-    return err;
+    return ERR_OK;
 }
 
 static struct bytes text_of(struct arena *arena, const struct object_key *key)
@@ -124,18 +124,19 @@ enum err rollback_sequence_add(struct rollback_sequence *sequence, const struct 
 {
     struct object_map_cursor cursor;
     struct object *object;
-    enum err err = sequence->entries < ROLLBACK_SEQUENCE_ENTRIES_MAX
-                       ? drop_outdated_keeps(sequence, entry)
-                       : ERR_TOO_MANY;
 
-    for (uint32_t i = 0; err == ERR_OK && i < entry->count; i++) {
-        err = add_step(sequence, &entry->steps[i]);
+    if (sequence->entries >= ROLLBACK_SEQUENCE_ENTRIES_MAX) {
+        return ERR_TOO_MANY;
     }
-    for (uint32_t i = 0; err == ERR_OK && i < entry->consequences_count; i++) {
-        err = add_line(sequence, entry->consequences[i]);
+    TRY(drop_outdated_keeps(sequence, entry));
+    for (uint32_t i = 0; i < entry->count; i++) {
+        TRY(add_step(sequence, &entry->steps[i]));
     }
-    if (err != ERR_OK || outcome == NULL) {
-        return err;
+    for (uint32_t i = 0; i < entry->consequences_count; i++) {
+        TRY(add_line(sequence, entry->consequences[i]));
+    }
+    if (outcome == NULL) {
+        return ERR_OK;
     }
     sequence->plan.is_incomplete |= entry->is_incomplete;
     sequence->views[++sequence->entries] = view_ref(outcome->settled);

@@ -8,6 +8,7 @@
 #include "base/doc_msgpack.h"
 #include "base/list.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/crew.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -279,22 +280,17 @@ static enum err apply(struct rollback_simulation *simulation, struct bytes body,
         .body = body,
         .has_origin = has_origin};
     uint32_t failed;
-    enum err err = command_operation_count(body, &entry.operations);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = quota_ledger_admit(&simulation->ledger, simulation->state,
-            &(struct quota_ledger_command){
-                .term = 1, .index = entry.index, .applied = stat.index, .body = body},
-            &replacement);
-        simulation->has_failed |= err == ERR_NO_MEMORY;
-    }
-    if (err == ERR_OK) {
-        entry.body = replacement.size > 0 ? buffer_bytes(&replacement) : body;
-        err = state_apply(simulation->state, &entry, &changes, &failed);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(command_operation_count(body, &entry.operations));
+    err = quota_ledger_admit(&simulation->ledger, simulation->state,
+        &(struct quota_ledger_command){
+            .term = 1, .index = entry.index, .applied = stat.index, .body = body},
+        &replacement);
+    simulation->has_failed |= err == ERR_NO_MEMORY;
+    TRY(err);
+    entry.body = replacement.size > 0 ? buffer_bytes(&replacement) : body;
+    TRY(state_apply(simulation->state, &entry, &changes, &failed));
     for (uint32_t i = 0; i < changes.count; i++) {
         const struct change *change = &changes.items[i];
 
@@ -346,7 +342,6 @@ static enum err start_controllers(struct rollback_simulation *simulation, uint64
     for (int group = 0; group < GROUPS; group++) {
         const struct reactor *members[CREW_REACTORS_MAX + 1];
         uint32_t size = 0;
-        enum err err;
 
         if (group == GROUP_JUMPING) {
             members[size++] = &rollback_simulation_node;
@@ -356,10 +351,7 @@ static enum err start_controllers(struct rollback_simulation *simulation, uint64
                 members[size++] = all[i];
             }
         }
-        err = crew_create(members, size, &ops, simulation, &simulation->crews[group]);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(crew_create(members, size, &ops, simulation, &simulation->crews[group]));
         crew_begin_dry_run(simulation->crews[group]);
         simulation->clocks_ms[group] = now_ms;
     }
@@ -373,7 +365,6 @@ enum err rollback_simulation_create(struct view *now, const struct operation *op
     AUTO(rollback_simulation_destroy)
     struct rollback_simulation *simulation = calloc(1, sizeof *simulation);
     uint8_t seed[SEEDED_RANDOM_SEED_SIZE] = {0};
-    enum err err;
 
     if (simulation == NULL) {
         return ERR_NO_MEMORY;
@@ -383,18 +374,9 @@ enum err rollback_simulation_create(struct view *now, const struct operation *op
     simulation->outcome.before = state_view(simulation->state);
     bytes_put_u64(seed, view_stat(now)->revision);
     seeded_random_begin(&simulation->random, seed, 0);
-    err = start_controllers(simulation, now_ms);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = command_encode(operations, count, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = apply(simulation, buffer_bytes(&body), false);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(start_controllers(simulation, now_ms));
+    TRY(command_encode(operations, count, &body));
+    TRY(apply(simulation, buffer_bytes(&body), false));
     CHECK(simulation->outcome.planned == NULL);
     simulation->outcome.planned = state_view(simulation->state);
     *out_simulation = simulation;

@@ -6,6 +6,7 @@
 #include "history/rollback/rollback_impl.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/pod_facts.h"
@@ -60,8 +61,8 @@ static enum err finish_deletion(
     }
     if (builtin.count < tree_count(finalizers)) {
         doc_path_set(tree, &doc, "metadata finalizers", &builtin);
-        return tree->err != ERR_OK ? tree->err
-                                   : reaction_decide(reaction, DECISION_UPDATE, kind, doc);
+        TRY(tree->err);
+        return reaction_decide(reaction, DECISION_UPDATE, kind, doc);
     }
     if (kind->builtin != KIND_POD) {
         return ERR_OK;
@@ -85,9 +86,8 @@ static enum err start_pod(
     if (tree->err == ERR_OK) {
         hollow_pod_set_status(tree, &pod, &(struct hollow_pod){.now = doc_bytes(&now)});
     }
-    return tree->err != ERR_OK
-               ? tree->err
-               : reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_POD), pod);
+    TRY(tree->err);
+    return reaction_decide(reaction, DECISION_UPDATE, builtin_kind(KIND_POD), pod);
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -97,10 +97,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     struct object_key key;
     struct tree tree = {.arena = input->arena};
     struct doc doc;
-    enum err err = lookup_reconciled(input, &key, &doc, &object);
 
-    if (err != ERR_OK || object == NULL) {
-        return err;
+    TRY(lookup_reconciled(input, &key, &doc, &object));
+    if (object == NULL) {
+        return ERR_OK;
     }
     kind = registry_kind_of(input->view, &key);
     if (rollback_is_terminating(object)) {

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "history/replay/index/log_filter.h"
 #include "history/replay/past.h"
@@ -230,18 +231,12 @@ static enum err read_authors(
         .who = &who,
         .skips_status = true};
     struct past_point before, last;
-    enum err err = scope_of(&history->authors.pending, &arena, &scope);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = past_find(&cached, &(struct when){.revision = after}, &before);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = past_find(&cached, &(struct when){.revision = to}, &last);
-    if (err != ERR_OK || before.index >= last.index) {
-        return err;
+    TRY(scope_of(&history->authors.pending, &arena, &scope));
+    TRY(past_find(&cached, &(struct when){.revision = after}, &before));
+    TRY(past_find(&cached, &(struct when){.revision = to}, &last));
+    if (before.index >= last.index) {
+        return ERR_OK;
     }
     return log_filter_read(&filter, before.index + 1, last.index, on_entry, history);
 }
@@ -291,13 +286,12 @@ static enum err replay(
     const struct past_log *log, const struct object_map *objects, struct past_walk walk)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = KEYS_SIZE_MAX};
-    enum err err;
 
     if (objects->count == 0) {
         return ERR_OK;
     }
-    err = scope_of(objects, &arena, &walk.scope);
-    return err == ERR_OK ? past_changes(log, &walk) : err;
+    TRY(scope_of(objects, &arena, &walk.scope));
+    return past_changes(log, &walk);
 }
 
 static enum err read_pending(
@@ -308,22 +302,17 @@ static enum err read_pending(
         .status = PAST_STATUS_APPLIED,
         .on_change = on_change,
         .data = history};
-    enum err err =
-        history->authors.pending.count > 0 ? read_authors(history, log, after, to) : ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
+    if (history->authors.pending.count > 0) {
+        TRY(read_authors(history, log, after, to));
     }
-    err = replay(log, &history->versions.pending, walk);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(replay(log, &history->versions.pending, walk));
     history->target = after;
     walk.on_change = on_removal;
-    err = replay(log, &history->removals.pending, walk);
+    TRY(replay(log, &history->removals.pending, walk));
     walk.to = history->until;
     walk.on_change = on_session_change;
-    return err == ERR_OK ? replay(log, &history->interleaved.pending, walk) : err;
+    return replay(log, &history->interleaved.pending, walk);
 }
 
 enum err rollback_history_read(

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/releases/release_finder.h"
 #include "schema/history/history_field.h"
 
@@ -38,7 +39,8 @@ static enum err add_member(
     struct object_key key;
 
     if (object_key_decode(copy(tree, change->key), &key) != ERR_OK) {
-        return tree->err != ERR_OK ? tree->err : ERR_CORRUPT;
+        TRY(tree->err);
+        return ERR_CORRUPT;
     }
     SET_TEXT(tree, &object, RollbackScope.group, key.group);
     SET_TEXT(tree, &object, RollbackScope.resource, key.resource);
@@ -79,13 +81,13 @@ enum err rollback_release_read(struct rollback_release *release, const struct pa
     release->record = copy(&tree, found->record);
     release->objects = release->revisions = doc_array();
     release->to = found->first - 1;
-    err = release_finder_changes(&finder, found, &changes);
-    for (uint32_t i = 0; err == ERR_OK && i < changes.count; i++) {
+    TRY(release_finder_changes(&finder, found, &changes));
+    for (uint32_t i = 0; i < changes.count; i++) {
         if (changes.items[i].role == RELEASE_MEMBER) {
-            err = add_member(release, &tree, &changes.items[i]);
+            TRY(add_member(release, &tree, &changes.items[i]));
         }
     }
-    return err != ERR_OK ? err : tree.err;
+    return tree.err;
 }
 
 static int compare(const void *wanted, const void *element)

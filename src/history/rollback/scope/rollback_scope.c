@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/rollback/kinds/rollback_stuck_pods.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -32,20 +33,12 @@ static enum err plan_kind(
     struct object_key_range range;
     struct view_list then, now;
     const struct object *was, *is;
-    enum err err = object_key_range_of(
-        bytes_of_string(kind->stored_group), bytes_of_string(kind->plural), namespace, &range);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = view_list_init(&then, source->then, &range, first, 0);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = view_list_init(&now, source->now, &range, first, 0);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_range_of(
+        bytes_of_string(kind->stored_group), bytes_of_string(kind->plural), namespace, &range));
+    TRY(view_list_init(&then, source->then, &range, first, 0));
+    TRY(view_list_init(&now, source->now, &range, first, 0));
     was = view_list_next(&then);
     is = view_list_next(&now);
     while (err == ERR_OK && (was != NULL || is != NULL)) {
@@ -56,11 +49,8 @@ static enum err plan_kind(
             .kind = kind, .then = order <= 0 ? was : NULL, .now = order >= 0 ? is : NULL};
         struct object_key key;
         if (source->after != NULL) {
-            err = object_key_decode(
-                object_key_encoded(subject.now != NULL ? subject.now : subject.then), &key);
-            if (err != ERR_OK) {
-                return err;
-            }
+            TRY(object_key_decode(
+                object_key_encoded(subject.now != NULL ? subject.now : subject.then), &key));
             subject.after = view_get(source->after, &key);
         }
         err = rollback_plan_subject(planner, &subject);
@@ -127,17 +117,16 @@ static enum err plan_namespace(struct rollback_planner *planner, struct bytes na
 {
     size_t count;
     const struct schema_kind *kinds = schema_kinds(&count);
-    enum err err = ERR_OK;
 
     for (int rank = 0; rank < RANKS; rank++) {
-        for (size_t i = 0; err == ERR_OK && i < count; i++) {
+        for (size_t i = 0; i < count; i++) {
             if (rollback_rank(&kinds[i]) == rank && is_stored(&kinds[i]) &&
                 (kinds[i].is_namespaced || namespace.size == 0)) {
-                err = plan_kind(planner, &kinds[i], namespace);
+                TRY(plan_kind(planner, &kinds[i], namespace));
             }
         }
     }
-    return err == ERR_OK ? plan_custom_kinds(planner, namespace) : err;
+    return plan_custom_kinds(planner, namespace);
 }
 
 /* Plan the dependents of a recreated CRD or custom resource, which may be of any kind. */
@@ -153,15 +142,14 @@ static enum err plan_custom_dependents(
             ? registry_kind_of(planner->source->then, &key)
             : NULL;
     struct rollback_planner own = *planner;
-    enum err err = ERR_OK;
 
     if (kind != NULL) {
         own.has_definition = true;
-        err = plan_kind(&own, kind, bytes_of(NULL, 0));
+        TRY(plan_kind(&own, kind, bytes_of(NULL, 0)));
     }
     own.has_definition = false;
     own.has_only_owned = true;
-    return err == ERR_OK ? plan_namespace(&own, scope->namespace) : err;
+    return plan_namespace(&own, scope->namespace);
 }
 
 /* Plan the dependents that come back with a recreated owner. */
@@ -266,20 +254,19 @@ static enum err plan_named(
 static enum err plan_scope(struct rollback_planner *planner)
 {
     struct doc searched[] = {doc_array(), doc_array()};
-    enum err err = ERR_OK;
 
     if (planner->scope->kind == NULL) {
         return plan_namespace(planner, bytes_of(NULL, 0));
     }
     for (int rank = 0; rank < RANKS; rank++) {
-        for (const struct rollback_scope *scope = planner->scope; err == ERR_OK && scope != NULL;
+        for (const struct rollback_scope *scope = planner->scope; scope != NULL;
              scope = scope->also) {
             if (rollback_rank(scope->kind) == rank) {
-                err = plan_named(planner, scope, searched);
+                TRY(plan_named(planner, scope, searched));
             }
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err open_stored(void *data, const struct schema_kind *kind, const struct object *object,
@@ -297,15 +284,13 @@ static enum err plan_steps(struct rollback_planner *planner)
     struct rollback *rollback = planner->rollback;
     struct arena *arena = planner->source->arena;
     const struct arena_mark mark = arena_mark(arena);
-    enum err err = plan_scope(planner);
+    enum err err;
 
-    if (err != ERR_OK || !rollback->moves_allocations) {
-        return err;
+    TRY(plan_scope(planner));
+    if (!rollback->moves_allocations) {
+        return ERR_OK;
     }
-    err = rollback_planned_services(rollback, planner->source->now, &services);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(rollback_planned_services(rollback, planner->source->now, &services));
     arena_release(arena, mark);
     *rollback = (struct rollback){.tree = rollback->tree, .moves_allocations = true};
     planner->services = services;
@@ -323,31 +308,18 @@ enum err rollback_plan(struct rollback *rollback, const struct rollback_source *
         .scope = scope,
         .options = options,
         .tree = &rollback->tree};
-    enum err err;
 
     *rollback = (struct rollback){0};
     tree_init(&rollback->tree, source.arena);
     source.open = source.open != NULL ? source.open : open_stored;
-    err = plan_steps(&planner);
-    if (err == ERR_OK) {
-        err = rollback_claim_plan_newer(&planner);
-    }
-    if (err == ERR_OK) {
-        err = rollback_claim_plan_templates(&planner);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(plan_steps(&planner));
+    TRY(rollback_claim_plan_newer(&planner));
+    TRY(rollback_claim_plan_templates(&planner));
     if (scope->also != NULL || is_custom(scope->kind)) {
         rollback_order(rollback);
     }
-    err = rollback_definitions_review(&planner);
-    if (err == ERR_OK) {
-        err = rollback_releases_review(&planner);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(rollback_definitions_review(&planner));
+    TRY(rollback_releases_review(&planner));
     rollback_service_note_contested(rollback);
     rollback_stuck_pods_note(rollback, &source);
     return rollback_find_stale_pods(rollback, &source, options);
@@ -357,7 +329,6 @@ static enum err describe(struct rollback *rollback, const struct rollback_source
     const struct rollback_scope *scope)
 {
     struct rollback_step step = {.kind = scope->kind, .key = rollback_scope_key(scope)};
-    enum err err = ERR_OK;
 
     step.then = view_get(source->then, &step.key);
     step.now = view_get(source->now, &step.key);
@@ -369,12 +340,12 @@ static enum err describe(struct rollback *rollback, const struct rollback_source
         step.verb = ROLLBACK_DELETE;
     }
     if (step.verb == ROLLBACK_RESTORE) {
-        err = source->open(source->data, step.kind, step.now, source->arena, &step.old);
+        TRY(source->open(source->data, step.kind, step.now, source->arena, &step.old));
     }
-    if (step.verb == ROLLBACK_RESTORE && err == ERR_OK) {
-        err = source->open(source->data, step.kind, step.then, source->arena, &step.wanted);
+    if (step.verb == ROLLBACK_RESTORE) {
+        TRY(source->open(source->data, step.kind, step.then, source->arena, &step.wanted));
     }
-    return err == ERR_OK ? rollback_add(rollback, &step) : err;
+    return rollback_add(rollback, &step);
 }
 
 enum err rollback_plan_describe(struct rollback *rollback, const struct rollback_source *source,
@@ -388,6 +359,6 @@ enum err rollback_plan_describe(struct rollback *rollback, const struct rollback
         err = describe(rollback, source, scope);
     }
     rollback_order(rollback);
-    return err == ERR_OK ? rollback_find_stale_pods(rollback, source, &(struct rollback_options){0})
-                         : err;
+    TRY(err);
+    return rollback_find_stale_pods(rollback, source, &(struct rollback_options){0});
 }
