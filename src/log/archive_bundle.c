@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/compression.h"
+#include "base/try.h"
 #include "log/columns/entry_columns.h"
 #include "log/journal_record.h"
 
@@ -48,14 +49,11 @@ static enum err encode_rows(uint64_t first_index, const struct run *run, struct 
     struct journal_item_head item = {
         .size = (uint32_t)packed.size, .count = run_count(run), .first_index = first_index};
     uint8_t item_head[JOURNAL_ITEM_HEAD];
-    enum err err;
 
     journal_item_head_encode(&item, item_head);
-    err = buffer_append(&payload, item_head, sizeof item_head);
-    if (err == ERR_OK) {
-        err = buffer_append(&payload, packed.base, packed.size);
-    }
-    return err == ERR_OK ? compression_pack(buffer_bytes(&payload), out) : err;
+    TRY(buffer_append(&payload, item_head, sizeof item_head));
+    TRY(buffer_append(&payload, packed.base, packed.size));
+    return compression_pack(buffer_bytes(&payload), out);
 }
 
 enum err archive_bundle_encode(
@@ -64,44 +62,36 @@ enum err archive_bundle_encode(
     uint8_t fixed[FRAME_AT] = {0};
     size_t before = out->size;
     bool is_columnar;
+    struct bytes record;
     enum err err;
 
     bytes_put_u32(fixed + COUNT_AT, run_count(run));
     bytes_put_u64(fixed + REVISION_AT, head->revision);
     bytes_put_u64(fixed + REVISION_END_AT, head->revision_end);
     memcpy(fixed + CHAIN_AT, head->before.hash, sizeof head->before.hash);
-    err = buffer_append(out, fixed, sizeof fixed);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out, fixed, sizeof fixed));
     err = head->is_columnar ? entry_columns_encode(run, out) : ERR_INVALID;
     is_columnar = err != ERR_INVALID;
     if (!is_columnar) {
         err = encode_rows(head->first_index, run, out);
     }
-    if (err == ERR_OK) {
-        struct bytes record = bytes_of(out->base + before, out->size - before);
-
-        bytes_put_u32(out->base + before + KIND_AT, is_columnar ? KIND_COLUMNAR : KIND_BUNDLE);
-        bytes_put_u64(out->base + before, checksum_of(head->first_index, record));
-    }
-    return err;
+    TRY(err);
+    record = bytes_of(out->base + before, out->size - before);
+    bytes_put_u32(out->base + before + KIND_AT, is_columnar ? KIND_COLUMNAR : KIND_BUNDLE);
+    bytes_put_u64(out->base + before, checksum_of(head->first_index, record));
+    return ERR_OK;
 }
 
 static enum err decode_columns(
     const struct archive_reference *head, struct bytes encoded, struct buffer *out)
 {
     struct journal_item_head item = {.count = head->count, .first_index = head->first_index};
-    enum err err = buffer_append(out, (uint8_t[JOURNAL_ITEM_HEAD]){0}, JOURNAL_ITEM_HEAD);
 
-    if (err == ERR_OK) {
-        err = entry_columns_decode(encoded, head->count, out);
-    }
-    if (err == ERR_OK) {
-        item.size = (uint32_t)(out->size - JOURNAL_ITEM_HEAD);
-        journal_item_head_encode(&item, out->base);
-    }
-    return err;
+    TRY(buffer_append(out, (uint8_t[JOURNAL_ITEM_HEAD]){0}, JOURNAL_ITEM_HEAD));
+    TRY(entry_columns_decode(encoded, head->count, out));
+    item.size = (uint32_t)(out->size - JOURNAL_ITEM_HEAD);
+    journal_item_head_encode(&item, out->base);
+    return ERR_OK;
 }
 
 enum err archive_bundle_decode(uint64_t first_index, struct bytes record,

@@ -2,6 +2,7 @@
 #include "log/archive_lmdb_bundle.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "log/archive_bundle.h"
 #include "log/archive_lmdb_append.h"
 #include "log/archive_lmdb_read.h"
@@ -80,7 +81,8 @@ static enum err find_first(struct archive *archive, MDB_txn *txn, const struct a
         }
         bundling->next = err == ERR_OK ? view.first_index + view.count : bundling->next;
     }
-    return err == ERR_OK ? ERR_NOT_FOUND : err;
+    TRY(err);
+    return ERR_NOT_FOUND;
 }
 
 static enum err delete_group(struct archive *archive, MDB_txn *txn, struct archive_state *state,
@@ -99,9 +101,10 @@ static enum err delete_group(struct archive *archive, MDB_txn *txn, struct archi
                   : archive_lmdb_delete(archive, txn, archive->bodies, archive_key_val(&key));
     }
     key = archive_key_of(revision);
-    return err == ERR_OK && has_revisions
+    TRY(err);
+    return has_revisions
                ? archive_lmdb_delete(archive, txn, archive->revisions, archive_key_val(&key))
-               : err;
+               : ERR_OK;
 }
 
 static size_t size_of(const struct archive_view *view)
@@ -133,11 +136,9 @@ static enum err add_group(
     uint64_t index = bundling->head.first_index + run_count(bundling->run);
     struct archive_view view;
     struct archive_entry entry;
-    enum err err = archive_lmdb_group(archive, txn, index, &bundling->reader, &view);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(archive_lmdb_group(archive, txn, index, &bundling->reader, &view));
     if (!can_compress(state, bundling, &view)) {
         bundling->is_done = run_count(bundling->run) == 0;
         return ERR_NOT_FOUND;
@@ -154,8 +155,9 @@ static enum err add_group(
         bundling->chain_index = entry.index;
         bundling->chain = entry.chain;
     }
-    if (err != ERR_OK || archive_view_is_cut(&view)) {
-        return err != ERR_OK ? err : ERR_CORRUPT;
+    TRY(err);
+    if (archive_view_is_cut(&view)) {
+        return ERR_CORRUPT;
     }
     bundling->head.revision_end = archive_view_revision_end(&view);
     return delete_group(archive, txn, state, &view);
@@ -174,13 +176,8 @@ static enum err bundle_next(struct archive *archive, MDB_txn *txn, struct bundli
 
     run_unref(&bundling->run);
     bundling->is_done = false;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = find_first(archive, txn, &state, bundling);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(find_first(archive, txn, &state, bundling));
     bundling->head = (struct archive_reference){.first_index = bundling->next};
     bundling->run = run_create(2 * ARCHIVE_BUNDLE_SIZE);
     if (bundling->run == NULL) {
@@ -198,13 +195,8 @@ static enum err bundle_next(struct archive *archive, MDB_txn *txn, struct bundli
     if (err == ERR_NOT_FOUND && run_count(bundling->run) > 0) {
         err = ERR_OK; /* The next group cannot be added, so write a short bundle. */
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = archive_lmdb_put_bundle(archive, txn, &state, bundling->head, bundling->run);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(archive_lmdb_put_bundle(archive, txn, &state, bundling->head, bundling->run));
     bundling->next = bundling->head.first_index + run_count(bundling->run);
     return archive_state_put(archive, txn, &state);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/archive_lmdb_catalog.h"
 
+#include "base/try.h"
+
 enum { PIECE = 1024, STORED_PIECE = ARCHIVE_SEAL_HEAD + PIECE };
 
 /* The checksum is seeded with the piece's position, so that a misplaced piece is detected. */
@@ -26,18 +28,16 @@ static enum err put_record(struct archive *archive, MDB_txn *txn, void *data)
     struct archive_key key = archive_key_of(put_args->index);
     size_t pieces = (content.size + PIECE - 1) / PIECE;
     uint8_t *record = NULL;
-    enum err err = archive_lmdb_reserve(archive, txn, archive->catalogs, archive_key_val(&key),
-        content.size + pieces * ARCHIVE_SEAL_HEAD, &record);
 
-    for (size_t i = 0; err == ERR_OK && i < pieces; i++) {
-        err = archive_seal(seed_of(put_args->index, i),
+    TRY(archive_lmdb_reserve(archive, txn, archive->catalogs, archive_key_val(&key),
+        content.size + pieces * ARCHIVE_SEAL_HEAD, &record));
+    for (size_t i = 0; i < pieces; i++) {
+        TRY(archive_seal(seed_of(put_args->index, i),
             bytes_of(content.base + i * PIECE, min_size(PIECE, content.size - i * PIECE)),
-            &archive->scratch);
-        if (err == ERR_OK) {
-            memcpy(record + i * STORED_PIECE, archive->scratch.base, archive->scratch.size);
-        }
+            &archive->scratch));
+        memcpy(record + i * STORED_PIECE, archive->scratch.base, archive->scratch.size);
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err archive_lmdb_catalog_put(struct archive *archive, uint64_t index, struct bytes content)
@@ -82,12 +82,12 @@ static enum err get_record(struct archive *archive, MDB_txn *txn, void *data)
     struct get_args *get_args = data;
     struct archive_key key = archive_key_of(get_args->index);
     struct bytes record = {0};
-    enum err err = archive_lmdb_get(txn, archive->catalogs, archive_key_val(&key), &record);
 
-    while (err == ERR_OK && get_args->offset < get_args->end) {
-        err = get_piece(get_args, record);
+    TRY(archive_lmdb_get(txn, archive->catalogs, archive_key_val(&key), &record));
+    while (get_args->offset < get_args->end) {
+        TRY(get_piece(get_args, record));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err archive_lmdb_catalog_get(

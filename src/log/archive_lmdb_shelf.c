@@ -2,6 +2,7 @@
 #include "log/archive_lmdb_shelf.h"
 
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/repair/scrubber.h"
 
 enum { KEY_SIZE = 12 };
@@ -57,19 +58,17 @@ static enum err check_previous_part(
 static enum err put_records(struct archive *archive, MDB_txn *txn, void *data)
 {
     const struct record *record = data;
-    enum err err = check_previous_part(archive, txn, record);
 
-    for (uint32_t i = 0; err == ERR_OK && i < record->count; i++) {
+    TRY(check_previous_part(archive, txn, record));
+    for (uint32_t i = 0; i < record->count; i++) {
         struct part_key key = key_of(record->index, record->part + i);
 
-        err = archive_seal(
-            seed_of(record->index, record->part + i), record->contents[i], &archive->scratch);
-        if (err == ERR_OK) {
-            err = archive_lmdb_put(
-                archive, txn, archive->shelf, val_of(&key), buffer_bytes(&archive->scratch));
-        }
+        TRY(archive_seal(
+            seed_of(record->index, record->part + i), record->contents[i], &archive->scratch));
+        TRY(archive_lmdb_put(
+            archive, txn, archive->shelf, val_of(&key), buffer_bytes(&archive->scratch)));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err archive_lmdb_shelf_put(struct archive *archive, uint64_t index, uint32_t part,
@@ -86,15 +85,9 @@ static enum err get_record(struct archive *archive, MDB_txn *txn, void *data)
     struct part_key key = key_of(record->index, record->part);
     struct bytes stored = {0};
     struct bytes content = {0};
-    enum err err = archive_lmdb_get(txn, archive->shelf, val_of(&key), &stored);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = archive_unseal(seed_of(record->index, record->part), stored, &content);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(archive_lmdb_get(txn, archive->shelf, val_of(&key), &stored));
+    TRY(archive_unseal(seed_of(record->index, record->part), stored, &content));
     return buffer_append(record->out, content.base, content.size);
 }
 
@@ -182,13 +175,13 @@ static enum err search(
     struct archive *archive, uint64_t index, bool is_forwards, uint64_t *out_index)
 {
     struct find find = {.index = index, .is_forwards = is_forwards};
-    enum err err =
-        archive->has_shelf ? archive_lmdb_read(archive, find_record, &find) : ERR_NOT_FOUND;
 
-    if (err == ERR_OK) {
-        *out_index = find.found;
+    if (!archive->has_shelf) {
+        return ERR_NOT_FOUND;
     }
-    return err;
+    TRY(archive_lmdb_read(archive, find_record, &find));
+    *out_index = find.found;
+    return ERR_OK;
 }
 
 enum err archive_lmdb_shelf_find(struct archive *archive, uint64_t index, uint64_t *out_index)
@@ -245,12 +238,11 @@ static enum err clear_some(struct archive *archive, MDB_txn *txn, void *data)
 static enum err clear_range(struct archive *archive, uint64_t from, uint64_t end)
 {
     struct clear clear = {.from = from, .end = end};
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && !clear.is_done) {
-        err = archive_lmdb_write(archive, clear_some, &clear);
+    while (!clear.is_done) {
+        TRY(archive_lmdb_write(archive, clear_some, &clear));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Find the first intact snapshot from `*index` on, and delete the damaged ones before it. */

@@ -2,6 +2,7 @@
 #include "log/archive_lmdb_tree.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "log/archive_lmdb_read.h"
 #include "log/transfer/tree_transfer.h"
 
@@ -36,11 +37,10 @@ static enum err put_hashes(struct archive *archive, MDB_txn *txn, uint64_t name,
     const struct merkle_hash *hashes, uint32_t count)
 {
     struct archive_key key = archive_key_of(name);
-    enum err err = archive_seal(name, bytes_of(hashes, count * sizeof *hashes), &archive->scratch);
 
-    return err == ERR_OK ? archive_lmdb_put(archive, txn, archive->tree, archive_key_val(&key),
-                               buffer_bytes(&archive->scratch))
-                         : err;
+    TRY(archive_seal(name, bytes_of(hashes, count * sizeof *hashes), &archive->scratch));
+    return archive_lmdb_put(
+        archive, txn, archive->tree, archive_key_val(&key), buffer_bytes(&archive->scratch));
 }
 
 /* Read and verify a record of hashes. ERR_NOT_FOUND, ERR_CORRUPT. */
@@ -50,15 +50,9 @@ static enum err get_hashes(struct archive *archive, MDB_txn *txn, uint64_t name,
     struct archive_key key = archive_key_of(name);
     struct bytes stored = {0};
     struct bytes content = {0};
-    enum err err = archive_lmdb_get(txn, archive->tree, archive_key_val(&key), &stored);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = archive_unseal(name, stored, &content);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(archive_lmdb_get(txn, archive->tree, archive_key_val(&key), &stored));
+    TRY(archive_unseal(name, stored, &content));
     if (content.size % sizeof *out_hashes != 0 || content.size > count_max * sizeof *out_hashes) {
         return ERR_CORRUPT;
     }
@@ -95,9 +89,7 @@ static enum err cursor_seek(struct archive *archive, MDB_txn *txn, struct cursor
         enum err err = archive_lmdb_group(archive, txn, index, &cursor->reader, &cursor->view);
 
         cursor->next = 0;
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(err);
         do {
             if (!archive_view_next(&cursor->view, out_entry)) {
                 return ERR_CORRUPT;
@@ -135,11 +127,8 @@ static enum err put_root(struct archive *archive, MDB_txn *txn, const struct arc
 {
     struct span span;
     struct merkle_hash root;
-    enum err err = collect(archive, txn, state, number, first_of(number + 1), cursor, &span);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(collect(archive, txn, state, number, first_of(number + 1), cursor, &span));
     root = merkle_fold(span.hashes, span.count);
     return put_hashes(archive, txn, number, &root, 1);
 }
@@ -160,9 +149,9 @@ static enum err save_leaves(struct archive *archive, MDB_txn *txn,
     const struct archive_state *state, uint64_t number, uint64_t end, struct cursor *cursor)
 {
     struct span span;
-    enum err err = collect(archive, txn, state, number, end, cursor, &span);
 
-    return err == ERR_OK ? put_hashes(archive, txn, LEAVES | number, span.hashes, span.count) : err;
+    TRY(collect(archive, txn, state, number, end, cursor, &span));
+    return put_hashes(archive, txn, LEAVES | number, span.hashes, span.count);
 }
 
 static bool is_marked(MDB_txn *txn, const struct archive *archive, uint64_t number)
@@ -177,11 +166,8 @@ static bool is_marked(MDB_txn *txn, const struct archive *archive, uint64_t numb
 static enum err save_span(struct archive *archive, MDB_txn *txn, const struct archive_state *state,
     uint64_t number, struct cursor *cursor)
 {
-    enum err err =
-        has_root(archive, txn, number) ? ERR_OK : put_root(archive, txn, state, number, cursor);
-
-    if (err != ERR_OK) {
-        return err;
+    if (!has_root(archive, txn, number)) {
+        TRY(put_root(archive, txn, state, number, cursor));
     }
     return is_marked(txn, archive, number)
                ? save_leaves(archive, txn, state, number, first_of(number + 1), cursor)
@@ -192,14 +178,16 @@ enum err archive_lmdb_tree_keep(struct archive *archive, MDB_txn *txn,
     const struct archive_state *state, uint64_t index, uint64_t end)
 {
     AUTO(cursor_deinit) struct cursor cursor = {0};
-    enum err err = ERR_OK;
+    enum err err;
 
-    for (uint64_t number = span_of(index); err == ERR_OK && first_of(number) < end; number++) {
+    for (uint64_t number = span_of(index); first_of(number) < end; number++) {
         err = first_of(number + 1) > end ? save_leaves(archive, txn, state, number, end, &cursor)
                                          : save_span(archive, txn, state, number, &cursor);
-        err = err == ERR_GONE ? ERR_OK : err;
+        if (err != ERR_GONE) {
+            TRY(err);
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err mark(struct archive *archive, MDB_txn *txn, void *data)
@@ -226,16 +214,14 @@ static enum err grow(struct archive *archive, MDB_txn *txn, void *data)
     enum err err = archive_state_get(archive, txn, &state);
 
     *is_done = false;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (state.floor_index < archive->tree_floor) {
         number = 0; /* Older entries were backfilled, so start over. */
     }
     if (number < span_of(state.floor_index)) {
         number = span_of(state.floor_index);
     }
-    for (int i = 0; err == ERR_OK && !*is_done && hashed < GROW_HASHED && i < GROW_SEEN; i++) {
+    for (int i = 0; !*is_done && hashed < GROW_HASHED && i < GROW_SEEN; i++) {
         if (first_of(number + 1) > state.mark.index + 1) {
             *is_done = true;
             break;
@@ -243,12 +229,11 @@ static enum err grow(struct archive *archive, MDB_txn *txn, void *data)
         if (!has_root(archive, txn, number)) {
             hashed++;
             err = put_root(archive, txn, &state, number, &cursor);
-            err = err == ERR_GONE ? ERR_OK : err;
+            if (err != ERR_GONE) {
+                TRY(err);
+            }
         }
         number++;
-    }
-    if (err != ERR_OK) {
-        return err;
     }
     archive->tree_next = number;
     archive->tree_floor = state.floor_index;
@@ -272,12 +257,11 @@ static enum err read_roots(struct archive *archive, MDB_txn *txn, void *data)
 {
     struct reading *reading = data;
     uint32_t count;
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < reading->count && err == ERR_OK; i++) {
-        err = get_hashes(archive, txn, reading->number + i, &reading->hashes[i], 1, &count);
+    for (uint32_t i = 0; i < reading->count; i++) {
+        TRY(get_hashes(archive, txn, reading->number + i, &reading->hashes[i], 1, &count));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err archive_lmdb_tree_roots(
@@ -369,13 +353,13 @@ static enum err list(struct archive *archive, MDB_txn *txn, void *data)
         count_missing_leaves(archive, txn, state.floor_index, end) > 0) {
         return err;
     }
-    err = add_number(data, 0);
-    for (uint64_t number = 0; err == ERR_OK && find_mark(archive, txn, &number); number++) {
+    TRY(add_number(data, 0));
+    for (uint64_t number = 0; find_mark(archive, txn, &number); number++) {
         if (count_missing_leaves(archive, txn, state.floor_index, number) == 0) {
-            err = add_number(data, number + 1);
+            TRY(add_number(data, number + 1));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err tree_transfer_list(struct archive *archive, struct buffer *out)
@@ -386,17 +370,15 @@ enum err tree_transfer_list(struct archive *archive, struct buffer *out)
 static enum err mark_all(struct archive *archive, MDB_txn *txn, void *data)
 {
     const struct bytes *inventory = data;
-    enum err err = ERR_OK;
 
-    for (size_t at = 0; err == ERR_OK && at + sizeof(uint64_t) <= inventory->size;
-         at += sizeof(uint64_t)) {
+    for (size_t at = 0; at + sizeof(uint64_t) <= inventory->size; at += sizeof(uint64_t)) {
         uint64_t number = bytes_get_u64(inventory->base + at) - 1;
 
         if (number <= span_of(UINT64_MAX) && !is_marked(txn, archive, number)) {
-            err = mark(archive, txn, &number);
+            TRY(mark(archive, txn, &number));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err tree_transfer_mark(struct archive *archive, struct bytes inventory)
@@ -412,9 +394,7 @@ static enum err find_missing(struct archive *archive, MDB_txn *txn, void *data)
     enum err err = archive_state_get(archive, txn, &state);
     uint64_t end = span_of(state.floor_index), number = tile->number + (tile->count > 0);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (tile->level == 1 || tile->count == 0) {
         number = skip_roots(archive, txn, number * MERKLE_SPAN, end);
         if (number < end) {
@@ -463,21 +443,18 @@ static enum err put_tile(struct archive *archive, MDB_txn *txn, void *data)
 {
     const struct fetched_tile *fetched = data;
     const struct tree_tile *tile = fetched->tile;
-    enum err err = ERR_OK;
 
     archive->tree_next = 0;
     if (tile->level == 1) {
-        for (uint32_t i = 0; err == ERR_OK && i < tile->count; i++) {
-            err = add_root(archive, txn, tile->number * MERKLE_SPAN + i, fetched->hashes[i]);
+        for (uint32_t i = 0; i < tile->count; i++) {
+            TRY(add_root(archive, txn, tile->number * MERKLE_SPAN + i, fetched->hashes[i]));
         }
-        return err;
+        return ERR_OK;
     }
     if (tile->count == MERKLE_SPAN) {
-        err = add_root(archive, txn, tile->number, merkle_fold(fetched->hashes, MERKLE_SPAN));
+        TRY(add_root(archive, txn, tile->number, merkle_fold(fetched->hashes, MERKLE_SPAN)));
     }
-    return err == ERR_OK
-               ? put_hashes(archive, txn, LEAVES | tile->number, fetched->hashes, tile->count)
-               : err;
+    return put_hashes(archive, txn, LEAVES | tile->number, fetched->hashes, tile->count);
 }
 
 enum err tree_transfer_put(

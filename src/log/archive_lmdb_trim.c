@@ -3,6 +3,7 @@
  * Drops the oldest entries of the LMDB archive, for retention.
  */
 #include "base/auto.h"
+#include "base/try.h"
 #include "log/archive_lmdb_append.h"
 #include "log/archive_lmdb_catalog.h"
 #include "log/archive_lmdb_read.h"
@@ -76,29 +77,22 @@ static enum err trim_group(
         trim->is_done = true;
         return ERR_OK;
     }
-    err = archive_lmdb_tree_keep(
-        archive, txn, state, state->floor_index, view.first_index + view.count);
-    if (err == ERR_OK) {
-        err = keep_chain(archive, txn, view.first_index + view.count);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(archive_lmdb_tree_keep(
+        archive, txn, state, state->floor_index, view.first_index + view.count));
+    TRY(keep_chain(archive, txn, view.first_index + view.count));
     key = archive_key_of(view.first_index);
     revision = archive_view_revision(&view);
     state->floor_index = view.first_index + view.count;
     state->floor_revision = archive_view_revision_end(&view);
-    err = archive_lmdb_delete(archive, txn, archive->headers, archive_key_val(&key));
-    if (err == ERR_OK) {
-        err = view.is_in_tome
-                  ? archive_lmdb_tome_release(archive, txn, state, &view.reference.place)
-                  : archive_lmdb_delete(archive, txn, archive->bodies, archive_key_val(&key));
-    }
-    if (err == ERR_OK && state->floor_revision > revision) {
+    TRY(archive_lmdb_delete(archive, txn, archive->headers, archive_key_val(&key)));
+    TRY(view.is_in_tome
+            ? archive_lmdb_tome_release(archive, txn, state, &view.reference.place)
+            : archive_lmdb_delete(archive, txn, archive->bodies, archive_key_val(&key)));
+    if (state->floor_revision > revision) {
         key = archive_key_of(revision);
-        err = archive_lmdb_delete(archive, txn, archive->revisions, archive_key_val(&key));
+        TRY(archive_lmdb_delete(archive, txn, archive->revisions, archive_key_val(&key)));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err trim_groups(struct archive *archive, MDB_txn *txn, void *data)
@@ -109,35 +103,30 @@ static enum err trim_groups(struct archive *archive, MDB_txn *txn, void *data)
     uint64_t first = state.floor_index;
 
     trim->is_done = false;
-    for (int i = 0; err == ERR_OK && !trim->is_done && i < TRIM_GROUPS &&
+    TRY(err);
+    for (int i = 0; !trim->is_done && i < TRIM_GROUPS &&
                     state.floor_index - first < TRIM_GROUPS * ARCHIVE_GROUP_MAX;
          i++) {
         if (state.floor_index >= trim->index || state.floor_index > state.mark.index) {
             trim->is_done = true;
         } else {
-            err = trim_group(archive, txn, &state, trim);
+            TRY(trim_group(archive, txn, &state, trim));
         }
     }
     /* Keep the snapshot right before the first entry: a replay starts there. */
-    if (err == ERR_OK) {
-        err = archive_lmdb_shelf_trim(archive, txn, state.floor_index - 1);
-    }
-    if (err == ERR_OK) {
-        err = archive_lmdb_catalog_trim(archive, txn, state.floor_index);
-    }
-    return err == ERR_OK ? archive_state_put(archive, txn, &state) : err;
+    TRY(archive_lmdb_shelf_trim(archive, txn, state.floor_index - 1));
+    TRY(archive_lmdb_catalog_trim(archive, txn, state.floor_index));
+    return archive_state_put(archive, txn, &state);
 }
 
 enum err archive_lmdb_trim(struct archive *archive, uint64_t index, bool *out_done)
 {
     struct trim trim = {.index = index};
-    enum err err = archive_lmdb_write(archive, trim_groups, &trim);
 
-    if (err == ERR_OK) {
-        *out_done = trim.is_done;
-        if (archive->has_dropped) {
-            archive_lmdb_tome_sweep(archive);
-        }
+    TRY(archive_lmdb_write(archive, trim_groups, &trim));
+    *out_done = trim.is_done;
+    if (archive->has_dropped) {
+        archive_lmdb_tome_sweep(archive);
     }
-    return err;
+    return ERR_OK;
 }

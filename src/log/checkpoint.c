@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/text.h"
+#include "base/try.h"
 
 enum { NUMBER_SIZE = 24 };
 
@@ -14,19 +15,10 @@ enum err checkpoint_encode(const struct checkpoint *checkpoint, struct buffer *o
 {
     char number[NUMBER_SIZE];
     int size = snprintf(number, sizeof number, "\n%" PRIu64 "\n", checkpoint->size);
-    enum err err = buffer_append(out_text, checkpoint->origin.base, checkpoint->origin.size);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(out_text, number, (size_t)size);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = base64_encode(bytes_of(checkpoint->root.bytes, sizeof checkpoint->root.bytes), out_text);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out_text, checkpoint->origin.base, checkpoint->origin.size));
+    TRY(buffer_append(out_text, number, (size_t)size));
+    TRY(base64_encode(bytes_of(checkpoint->root.bytes, sizeof checkpoint->root.bytes), out_text));
     return buffer_append(out_text, "\n", 1);
 }
 

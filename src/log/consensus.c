@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 
 #define TIME_BASE 10000000 /* An offset for libraft's clock, so that timers can be backdated. */
 
@@ -333,13 +334,10 @@ static int step_vote_request(struct consensus *consensus, struct input *input)
 static enum err process_input(struct consensus *consensus, struct input *input)
 {
     uint64_t uncommitted = consensus->raft.configuration_uncommitted_index;
-    enum err err = fill_entries(consensus, input);
     char text[96];
     int code;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(fill_entries(consensus, input));
     input->event.time = consensus_now(consensus);
     consensus->update = (struct raft_update){0};
     code = input->message.type == RAFT_REQUEST_VOTE ? step_vote_request(consensus, input)
@@ -409,7 +407,6 @@ enum err consensus_submit(struct consensus *consensus, struct run *run)
     const struct raft *raft = &consensus->raft;
     struct input input = {.event = {.type = RAFT_SUBMIT}, .run = run};
     struct entry first;
-    enum err err;
 
     run_entry(run, 0, &first);
     if (raft->state != RAFT_LEADER || raft->leader_state.transferee != 0) {
@@ -421,10 +418,7 @@ enum err consensus_submit(struct consensus *consensus, struct run *run)
     }
     /* Allocate now, while the caller can still get an error: queued entries have their indexes
      * assigned and must not be lost. */
-    err = consensus_reserve_entries(consensus, run_count(run));
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(consensus_reserve_entries(consensus, run_count(run)));
     run_set_first_index(run, consensus_next_index(consensus));
     return consensus_step(consensus, &input);
 }
@@ -473,16 +467,12 @@ enum err consensus_note_image(
 {
     struct input input = {.event = {.type = RAFT_SNAPSHOT}};
     struct raft_snapshot_metadata *metadata = &input.event.snapshot.metadata;
-    enum err err;
 
     if (image->index <= consensus->raft.trail.snapshot.index ||
         consensus->raft.snapshot.installing) {
         return ERR_OK;
     }
-    err = consensus_decode_members(members, &metadata->configuration);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(consensus_decode_members(members, &metadata->configuration));
     metadata->index = image->index;
     metadata->term = image->term;
     metadata->configuration_index = image->configuration_index;

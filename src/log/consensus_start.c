@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/try.h"
 
 #define INFLIGHT_MAX 16384 /* Unacknowledged entries per follower. */
 
@@ -165,11 +166,8 @@ enum err consensus_start(struct consensus *consensus, uint64_t term, uint64_t vo
         .term = image->term,
         .configuration_index = image->configuration_index};
     struct input input = {.event = {.type = RAFT_START}};
-    enum err err = init_raft(consensus, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(init_raft(consensus, error));
     if (image->index != 0) {
         if (consensus_decode_members(members, &metadata.configuration) != ERR_OK) {
             return error_set(error, ERR_CORRUPT, "cannot decode the membership in the snapshot");

@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+#include "base/try.h"
+
 enum { ZEROS_SIZE = 1 << 20 };
 
 void journal_scrub_begin(struct journal *journal)
@@ -58,7 +60,8 @@ enum err journal_scrub_slot(struct journal *journal, int number)
         err = env_file_write(file, at, &part, 1);
     }
     free(zeros);
-    return err == ERR_OK ? env_file_sync(file) : err;
+    TRY(err);
+    return env_file_sync(file);
 }
 
 void journal_scrub_slot_done(struct journal *journal, int number, enum err result)

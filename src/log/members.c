@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/try.h"
 
 /* The encoding is a format byte and the count, then each member's ID, NUL-terminated address and
  * role. It is padded with zeros to a multiple of eight bytes. */
@@ -81,29 +82,20 @@ enum err members_encode(const struct members *members, struct buffer *out)
 {
     size_t before = out->size;
     uint8_t head[HEAD_SIZE] = {FORMAT};
-    enum err err;
 
     bytes_put_u64(head + 1, members->count);
-    err = buffer_append(out, head, sizeof head);
-    for (uint32_t i = 0; i < members->count && err == ERR_OK; i++) {
+    TRY(buffer_append(out, head, sizeof head));
+    for (uint32_t i = 0; i < members->count; i++) {
         const struct member *member = &members->items[i];
         uint8_t id[8];
         uint8_t role = member->is_voter ? ROLE_VOTER : ROLE_LEARNER;
+
         bytes_put_u64(id, member->id);
-        err = buffer_append(out, id, sizeof id);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = buffer_append(out, member->address, strlen(member->address) + 1);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = buffer_append(out, &role, sizeof role);
+        TRY(buffer_append(out, id, sizeof id));
+        TRY(buffer_append(out, member->address, strlen(member->address) + 1));
+        TRY(buffer_append(out, &role, sizeof role));
     }
-    if (err == ERR_OK) {
-        err = buffer_append(out, zeros, -(out->size - before) % ALIGNMENT);
-    }
-    return err;
+    return buffer_append(out, zeros, -(out->size - before) % ALIGNMENT);
 }
 
 /* Decode one member from the start of `rest`, and advance `rest`. */

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/sha256.h"
+#include "base/try.h"
 
 _Static_assert(ENTRY_HASH_SIZE == SHA256_SIZE, "the tree is made of SHA-256");
 
@@ -51,12 +52,11 @@ enum err merkle_content(const struct entry *entry, struct buffer *out)
     struct bytes parts[2];
     uint8_t type;
     size_t count = parts_of(entry, &type, parts);
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; i < count && err == ERR_OK; i++) {
-        err = buffer_append(out, parts[i].base, parts[i].size);
+    for (size_t i = 0; i < count; i++) {
+        TRY(buffer_append(out, parts[i].base, parts[i].size));
     }
-    return err;
+    return ERR_OK;
 }
 
 static struct merkle_hash join(const struct merkle_hash *left, const struct merkle_hash *right)
@@ -142,11 +142,9 @@ static enum err range_root(
     while (begin < end) {
         bool is_whole = begin % MERKLE_SPAN == 0 && end - begin >= MERKLE_SPAN;
         struct merkle_hash hash;
-        enum err err = is_whole ? read_hash(tree, 1, begin / MERKLE_SPAN, &hash)
-                                : read_hash(tree, 0, begin, &hash);
-        if (err != ERR_OK) {
-            return err;
-        }
+
+        TRY(is_whole ? read_hash(tree, 1, begin / MERKLE_SPAN, &hash)
+                     : read_hash(tree, 0, begin, &hash));
         merkle_row_add(&row, &hash, is_whole ? SPAN_BITS : 0);
         begin += is_whole ? MERKLE_SPAN : 1;
     }
@@ -241,19 +239,18 @@ enum err merkle_read_tile(struct merkle *tree, unsigned level, uint64_t tile, ui
     struct merkle_hash *out_hashes)
 {
     uint64_t available = level * SPAN_BITS <= DEPTH_MAX ? tree->size >> (level * SPAN_BITS) : 0;
-    enum err err = ERR_OK;
 
     if (count == 0 || count > MERKLE_SPAN || tile >= available / MERKLE_SPAN + 1 ||
         tile * MERKLE_SPAN + count > available) {
         return ERR_INVALID;
     }
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         uint64_t number = tile * MERKLE_SPAN + i;
 
-        err = range_root(tree, number << (level * SPAN_BITS), (number + 1) << (level * SPAN_BITS),
-            &out_hashes[i]);
+        TRY(range_root(tree, number << (level * SPAN_BITS), (number + 1) << (level * SPAN_BITS),
+            &out_hashes[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Checks (RFC 9162, 2.1.3.2 and 2.1.4.2) ---------------------------------------------------- */

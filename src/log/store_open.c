@@ -11,6 +11,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/repair/quarantine.h"
 #include "log/repair/read_error.h"
 
@@ -72,15 +73,10 @@ static enum err open_archive(struct store *store, struct store_start *start,
     if (quarantine_lacks_archive(store->env, store->dir)) {
         return error_set(error, ERR_CORRUPT, "%s/archive is missing", store->dir);
     }
-    err = store->watermark.repair.has_peers
-              ? read_error_check_archive(store->env, store->dir, error)
-              : ERR_OK;
-    if (err == ERR_OK) {
-        err = store->ops->open(store->env, store->dir, false, &store->archive, error);
+    if (store->watermark.repair.has_peers) {
+        TRY(read_error_check_archive(store->env, store->dir, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(store->ops->open(store->env, store->dir, false, &store->archive, error));
     buffer_init(&start->configuration, STORE_CONFIGURATION_MAX);
     err = store->ops->get_marks(store->archive, &start->mark, out_journal,
         &start->configuration_index, &start->configuration);
@@ -115,7 +111,6 @@ static enum err take_run(void *data, const struct journal_position *position, st
 {
     struct store *store = data;
     uint64_t first = run_first_index(run);
-    enum err err;
 
     if (first <= store->mark.index + 1) {
         store_tail_clear(&store->tail);
@@ -127,10 +122,7 @@ static enum err take_run(void *data, const struct journal_position *position, st
     if (run_last_index(run) <= store->mark.index) {
         return ERR_OK;
     }
-    err = store_tail_reserve(&store->tail, 1);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(store_tail_reserve(&store->tail, 1));
     return store_tail_put(&store->tail, run, position) ? ERR_OK : ERR_CORRUPT;
 }
 
@@ -217,9 +209,7 @@ static enum err open_files(struct store *store, struct store_start *start,
     enum err err = open_archive(store, start, &from, error);
 
     *out_scope = REBUILD_STORE;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     err = open_journal(store, &from, error);
     if (err != ERR_OK) {
         *out_scope = REBUILD_JOURNAL;
@@ -263,27 +253,16 @@ static enum err open_or_rebuild(struct store *store, struct store_start *start, 
 
 static enum err open_all(struct store *store, struct store_start *start, struct error *error)
 {
-    enum err err = lock_dir(store, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(lock_dir(store, error));
     read_watermark(store);
-    err = open_or_rebuild(store, start, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_or_rebuild(store, start, error));
     if (store->options.allows_loss) {
         store->watermark.repair = (struct repair_state){0};
     }
-    err = restore_vote(store, start);
-    if (err == ERR_OK) {
-        err = store_watermark_save(store, error);
-    }
-    if (err == ERR_OK) {
-        err = fill_tail(store, start);
-    }
-    return err == ERR_OK ? store_start_workers(store) : err;
+    TRY(restore_vote(store, start));
+    TRY(store_watermark_save(store, error));
+    TRY(fill_tail(store, start));
+    return store_start_workers(store);
 }
 
 enum err store_open(struct env *env, const struct store_options *options, struct store **out_store,
@@ -326,11 +305,7 @@ enum err store_open(struct env *env, const struct store_options *options, struct
 
 enum err store_set_identity(struct store *store, const struct archive_identity *identity)
 {
-    enum err err = store->ops->set_identity(store->archive, identity);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(store->ops->set_identity(store->archive, identity));
     store->watermark.identity = *identity;
     return store_watermark_save(store, NULL);
 }

@@ -11,6 +11,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/repair/quarantine.h"
 
 /* Segments are named by sequence number, so a new journal starts far beyond the old one. */
@@ -198,16 +199,15 @@ const char *store_dir(const struct store *store)
 /* Journal files that hold archived entries become segments, and are not set aside. */
 static enum err keep_segments(struct store *store)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t slot = 0; err == ERR_OK && slot < JOURNAL_SLOTS_MAX; slot++) {
+    for (uint32_t slot = 0; slot < JOURNAL_SLOTS_MAX; slot++) {
         uint64_t sequence = journal_slot_first_sequence(store->env, store->dir, slot);
         bool is_taken = false;
 
-        err = sequence != 0 ? store->ops->take_slot(store->archive, slot, sequence, &is_taken)
-                            : ERR_OK;
+        if (sequence != 0) {
+            TRY(store->ops->take_slot(store->archive, slot, sequence, &is_taken));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err set_aside(struct store *store, struct error *error)
@@ -215,21 +215,15 @@ static enum err set_aside(struct store *store, struct error *error)
     struct watermark *watermark = &store->watermark;
     struct repair_state *repair = &watermark->repair;
     uint32_t number = repair->quarantines + 1;
-    enum err err;
 
     repair->loss.least = log_position_max(repair->loss.least, watermark->last);
     repair->loss.most = log_position_max(repair->loss.most, upper_bound(store));
     /* The plan must be durable first, or a crash would leave files missing without a reason. */
-    err = store_watermark_save(store, error);
-    if (err == ERR_OK && watermark->rebuild == REBUILD_JOURNAL) {
-        err = keep_segments(store);
+    TRY(store_watermark_save(store, error));
+    if (watermark->rebuild == REBUILD_JOURNAL) {
+        TRY(keep_segments(store));
     }
-    if (err == ERR_OK) {
-        err = quarantine_move(store->env, store->dir, watermark->rebuild, number);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(quarantine_move(store->env, store->dir, watermark->rebuild, number));
     trace(TRACE_WARNING, "store",
         "%s; moved the %s to %s/" QUARANTINE_PREFIX "%u, to be fetched from the other servers",
         repair->cause,
@@ -259,21 +253,14 @@ static enum err create_journal(struct store *store, struct error *error)
     struct journal_position position = {0};
     struct archive_mark mark;
     uint64_t sync_ns;
-    enum err err = journal_open(store->env, &options, &position, refuse_run, NULL, &journal, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(journal_open(store->env, &options, &position, refuse_run, NULL, &journal, error));
     journal_batch_vote(journal, watermark->term, watermark->voted_for);
-    err = journal_batch_place(journal);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(journal_batch_place(journal));
     err = journal_batch_write(journal, &sync_ns);
     journal_batch_done(journal, err);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     position = journal_last(journal);
     watermark->sequence = position.sequence;
     return store->ops->append(store->archive, NULL, 0, &position, &mark);
@@ -283,27 +270,17 @@ static enum err replace_files(struct store *store, struct error *error)
 {
     struct watermark *watermark = &store->watermark;
     bool keeps_archive = watermark->rebuild == REBUILD_JOURNAL;
-    enum err err = keeps_archive
-                       ? store->ops->open(store->env, store->dir, false, &store->archive, error)
-                       : ERR_OK;
 
-    if (err == ERR_OK) {
-        err = watermark->is_set_aside
-                  ? quarantine_discard(store->env, store->dir, watermark->rebuild)
-                  : set_aside(store, error);
+    if (keeps_archive) {
+        TRY(store->ops->open(store->env, store->dir, false, &store->archive, error));
     }
-    if (err == ERR_OK && !keeps_archive) {
-        err = store->ops->open(store->env, store->dir, false, &store->archive, error);
+    TRY(watermark->is_set_aside ? quarantine_discard(store->env, store->dir, watermark->rebuild)
+                                : set_aside(store, error));
+    if (!keeps_archive) {
+        TRY(store->ops->open(store->env, store->dir, false, &store->archive, error));
     }
-    if (err == ERR_OK) {
-        err = store->ops->set_identity(store->archive, &watermark->identity);
-    }
-    if (err == ERR_OK) {
-        err = create_journal(store, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(store->ops->set_identity(store->archive, &watermark->identity));
+    TRY(create_journal(store, error));
     watermark->rebuild = REBUILD_NOTHING;
     watermark->is_set_aside = false;
     return store_watermark_save(store, error);

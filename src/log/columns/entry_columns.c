@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/compression.h"
+#include "base/try.h"
 #include "log/entry.h"
 
 /* A column is either constant, or stored in one of the last two streams. */
@@ -121,9 +122,9 @@ static enum err find_series(struct table *table, const struct run *run)
 {
     uint16_t latest[SLOTS] = {0}; /* The latest series of each shape. */
     const struct bytes all = run_packed(run, 0, run_count(run));
-    enum err err = buffer_append(&table->packed, all.base, all.size);
 
-    for (uint32_t row = 0, offset = 0; err == ERR_OK && row < run_count(run); row++) {
+    TRY(buffer_append(&table->packed, all.base, all.size));
+    for (uint32_t row = 0, offset = 0; row < run_count(run); row++) {
         const uint32_t size = (uint32_t)run_packed(run, row, 1).size;
         struct entry entry;
         uint8_t encoded[2];
@@ -131,10 +132,7 @@ static enum err find_series(struct table *table, const struct run *run)
         uint64_t shape;
 
         run_entry(run, row, &entry);
-        err = prepare_row(&entry, table->packed.base + offset, &shape);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(prepare_row(&entry, table->packed.base + offset, &shape));
         number = &latest[shape % SLOTS];
         if (!continues(
                 table, &table->series[*number], bytes_of(table->packed.base + offset, size))) {
@@ -145,9 +143,9 @@ static enum err find_series(struct table *table, const struct run *run)
         offset += size;
         add_row(table, row, *number);
         bytes_put_u16(encoded, *number);
-        err = buffer_append(&table->streams[STREAM_SERIES], encoded, sizeof encoded);
+        TRY(buffer_append(&table->streams[STREAM_SERIES], encoded, sizeof encoded));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Append the differences between a column's consecutive bytes to the stream that suits them. */
@@ -195,11 +193,11 @@ static void mark_differences(const uint8_t *one, const uint8_t *other, size_t si
 static enum err encode_series(struct table *table, const struct series *series)
 {
     const uint8_t *first = table->packed.base + table->rows[series->first].offset;
-    enum err err = buffer_append(&table->streams[STREAM_SERIES], first, series->size);
     uint8_t *streams;
 
-    if (err != ERR_OK || series->count == 1) {
-        return err;
+    TRY(buffer_append(&table->streams[STREAM_SERIES], first, series->size));
+    if (series->count == 1) {
+        return ERR_OK;
     }
     streams = buffer_reserve(&table->streams[STREAM_SERIES], series->size);
     if (streams == NULL) {
@@ -211,37 +209,36 @@ static enum err encode_series(struct table *table, const struct series *series)
         mark_differences(
             first, table->packed.base + table->rows[row].offset, series->size, streams);
     }
-    for (uint32_t column = 0; err == ERR_OK && column < series->size; column++) {
+    for (uint32_t column = 0; column < series->size; column++) {
         if (streams[column] != STREAM_SERIES) {
-            err = encode_column(table, series, column, &streams[column]);
+            TRY(encode_column(table, series, column, &streams[column]));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err write_streams(const struct table *table, struct buffer *out)
 {
     const struct buffer *random = &table->streams[STREAM_RANDOM];
     const size_t head = out->size;
-    enum err err = buffer_append(out, (uint8_t[HEAD_SIZE]){0}, HEAD_SIZE);
+    enum err err = ERR_OK;
 
+    TRY(buffer_append(out, (uint8_t[HEAD_SIZE]){0}, HEAD_SIZE));
     for (size_t i = 0; err == ERR_OK && i < STREAM_RANDOM; i++) {
         const size_t before = out->size;
 
         err = compression_pack(buffer_bytes(&table->streams[i]), out);
         bytes_put_u32(out->base + head + 4 * i, (uint32_t)(out->size - before));
     }
-    return err == ERR_OK ? buffer_append(out, random->base, random->size) : err;
+    TRY(err);
+    return buffer_append(out, random->base, random->size);
 }
 
 static enum err verify(const struct table *table, uint32_t count, struct bytes encoded)
 {
     AUTO(buffer_deinit) struct buffer decoded = {.size_max = RUN_SIZE_MAX};
-    enum err err = entry_columns_decode(encoded, count, &decoded);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(entry_columns_decode(encoded, count, &decoded));
     return bytes_are_equal(buffer_bytes(&decoded), buffer_bytes(&table->packed)) ? ERR_OK
                                                                                  : ERR_MALFORMED;
 }
@@ -382,29 +379,28 @@ static enum err decode_rows(
         err = decode_series(table, &table->series[i], streams, offsets, packed);
     }
     free(offsets);
-    for (unsigned i = 0; err == ERR_OK && i < STREAMS; i++) {
-        err = streams[i].size == 0 ? ERR_OK : ERR_MALFORMED;
+    TRY(err);
+    for (unsigned i = 0; i < STREAMS; i++) {
+        if (streams[i].size != 0) {
+            return ERR_MALFORMED;
+        }
     }
-    if (err == ERR_OK) {
-        buffer_commit(out, size);
-    }
-    return err;
+    buffer_commit(out, size);
+    return ERR_OK;
 }
 
 enum err entry_columns_decode(struct bytes encoded, uint32_t count, struct buffer *out)
 {
     AUTO(table_deinit) struct table table = {0};
     struct bytes streams[STREAMS] = {{0}};
-    enum err err =
-        count == 0 || count > RUN_ENTRIES_MAX ? ERR_MALFORMED : table_init(&table, count);
 
-    if (err == ERR_OK) {
-        err = read_streams(&table, encoded, streams);
+    if (count == 0 || count > RUN_ENTRIES_MAX) {
+        return ERR_MALFORMED;
     }
-    if (err == ERR_OK) {
-        err = read_series(&table, count, &streams[STREAM_SERIES]);
-    }
-    return err == ERR_OK ? decode_rows(&table, count, streams, out) : err;
+    TRY(table_init(&table, count));
+    TRY(read_streams(&table, encoded, streams));
+    TRY(read_series(&table, count, &streams[STREAM_SERIES]));
+    return decode_rows(&table, count, streams, out);
 }
 
 bool entry_columns_omits_hash(const struct entry *entry)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/erasure/archive_erasure.h"
 
+#include "base/try.h"
 #include "log/archive_lmdb_env.h"
 #include "log/archive_lmdb_purge.h"
 #include "log/archive_lmdb_shelf.h"
@@ -20,14 +21,12 @@ static enum err drop_old_chunks(struct archive *archive, MDB_txn *txn, void *dat
     struct archive_key key = archive_key_of(0);
     struct archive_state state;
     bool *is_done = data;
-    enum err err = archive_state_get(archive, txn, &state);
 
-    if (err == ERR_OK) {
-        err = archive_lmdb_drop_some(
-            archive, txn, archive->images, archive_key_val(&key), state.image_serial, is_done);
-    }
-    if (err != ERR_OK || !*is_done) {
-        return err;
+    TRY(archive_state_get(archive, txn, &state));
+    TRY(archive_lmdb_drop_some(
+        archive, txn, archive->images, archive_key_val(&key), state.image_serial, is_done));
+    if (!*is_done) {
+        return ERR_OK;
     }
     key = archive_key_of(state.image_serial + 1);
     return archive_lmdb_drop_some(
@@ -70,27 +69,25 @@ static enum err drain_readers(struct archive *archive, bool frees_buffers)
 
 static enum err erase_pages(struct archive *archive, uint64_t *next)
 {
-    enum err err;
-
     if (archive->has_dropped) {
         archive_lmdb_tome_sweep(archive);
     }
-    err = archive->has_dropped ? ERR_BUSY : drain_readers(archive, *next == 0);
-    if (err != ERR_OK) {
-        return err;
+    if (archive->has_dropped) {
+        return ERR_BUSY;
     }
-    err = *next == 0 ? env_dir_sync(archive->env, archive->dir) : ERR_OK;
-    return err == ERR_OK ? archive_erasure_zero_pages(archive->env, archive->path, next) : err;
+    TRY(drain_readers(archive, *next == 0));
+    if (*next == 0) {
+        TRY(env_dir_sync(archive->env, archive->dir));
+    }
+    return archive_erasure_zero_pages(archive->env, archive->path, next);
 }
 
 enum err archive_erasure_step(struct archive *archive, struct archive_erasure *erasure)
 {
     struct archive_state state;
-    enum err err = archive_lmdb_read(archive, get_state, &state);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(archive_lmdb_read(archive, get_state, &state));
     switch (erasure->phase) {
     case PHASE_START:
         erasure->segment = state.journal.sequence;
@@ -118,10 +115,9 @@ enum err archive_erasure_step(struct archive *archive, struct archive_erasure *e
 enum err archive_erasure_run(struct archive *archive)
 {
     struct archive_erasure erasure = {0};
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && !erasure.is_done) {
-        err = archive_erasure_step(archive, &erasure);
+    while (!erasure.is_done) {
+        TRY(archive_erasure_step(archive, &erasure));
     }
-    return err;
+    return ERR_OK;
 }

@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "log/archive_lmdb_append.h"
 #include "log/archive_lmdb_catalog.h"
 #include "log/archive_lmdb_read.h"
@@ -43,12 +44,11 @@ static enum err delete_range(
 {
     struct archive_key key = archive_key_of(first);
     bool is_done = false;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && !is_done) {
-        err = archive_lmdb_drop_some(archive, txn, table, archive_key_val(&key), end, &is_done);
+    while (!is_done) {
+        TRY(archive_lmdb_drop_some(archive, txn, table, archive_key_val(&key), end, &is_done));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A segment keeps the count of a reference that is itself damaged, until the next erasure. */
@@ -79,17 +79,10 @@ static enum err release_segments(struct archive *archive, MDB_txn *txn, struct a
 enum err archive_repair_delete(struct archive *archive, MDB_txn *txn, struct archive_state *state,
     const struct archive_floor *start, const struct archive_floor *end)
 {
-    enum err err = release_segments(archive, txn, state, start->index, end->index);
-
-    if (err == ERR_OK) {
-        err = delete_range(archive, txn, archive->headers, start->index, end->index);
-    }
-    if (err == ERR_OK) {
-        err = delete_range(archive, txn, archive->bodies, start->index, end->index);
-    }
-    return err == ERR_OK
-               ? delete_range(archive, txn, archive->revisions, start->revision, end->revision)
-               : err;
+    TRY(release_segments(archive, txn, state, start->index, end->index));
+    TRY(delete_range(archive, txn, archive->headers, start->index, end->index));
+    TRY(delete_range(archive, txn, archive->bodies, start->index, end->index));
+    return delete_range(archive, txn, archive->revisions, start->revision, end->revision);
 }
 
 /* Whether entry `index` is inside an intact group, after its first entry. */
@@ -135,38 +128,29 @@ static enum err replace(struct archive *archive, MDB_txn *txn, void *data)
     const struct archive_floor *start = replacement->start;
     struct archive_state state;
     struct archive_floor end;
-    enum err err = archive_state_get(archive, txn, &state);
 
-    if (err == ERR_OK) {
-        err = find_end(replacement, &end);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(archive_state_get(archive, txn, &state));
+    TRY(find_end(replacement, &end));
     if (start->index < state.floor_index || end.index > state.mark.index + 1 ||
         splits_group(archive, txn, &state, start->index) ||
         splits_group(archive, txn, &state, end.index)) {
         return ERR_INVALID;
     }
-    err = archive_repair_delete(archive, txn, &state, start, &end);
-    if (err == ERR_OK) {
-        err = archive_lmdb_put_old(archive, txn, replacement->piece, start);
-    }
-    return err == ERR_OK ? archive_state_put(archive, txn, &state) : err;
+    TRY(archive_repair_delete(archive, txn, &state, start, &end));
+    TRY(archive_lmdb_put_old(archive, txn, replacement->piece, start));
+    return archive_state_put(archive, txn, &state);
 }
 
 enum err archive_repair_replace(
     struct archive *archive, const struct archive_piece *piece, const struct archive_floor *start)
 {
     struct replacement replacement = {.piece = piece, .start = start};
-    enum err err = archive_lmdb_write(archive, replace, &replacement);
 
-    if (err == ERR_OK) {
-        archive->bundled_next = 0;
-        archive->tree_next = 0;
-        archive_lmdb_tome_sweep(archive);
-    }
-    return err;
+    TRY(archive_lmdb_write(archive, replace, &replacement));
+    archive->bundled_next = 0;
+    archive->tree_next = 0;
+    archive_lmdb_tome_sweep(archive);
+    return ERR_OK;
 }
 
 /* -- The map ----------------------------------------------------------------------------------- */
@@ -208,14 +192,11 @@ static enum err find_map(struct archive *archive, MDB_txn *txn, struct map *out_
 static enum err unmap(struct archive *archive, MDB_txn *txn, void *data)
 {
     struct map map;
-    enum err err = find_map(archive, txn, &map);
 
     (void)data;
-    if (err == ERR_OK) {
-        (void)madvise(
-            (void *)(uintptr_t)map.base, (map.last_page + 1) * map.page_size, MADV_DONTNEED);
-    }
-    return err;
+    TRY(find_map(archive, txn, &map));
+    (void)madvise((void *)(uintptr_t)map.base, (map.last_page + 1) * map.page_size, MADV_DONTNEED);
+    return ERR_OK;
 }
 
 enum err archive_repair_unmap(struct archive *archive)
@@ -338,8 +319,9 @@ static enum err check_records(struct archive *archive, MDB_txn *txn, void *data)
     struct step *step = data;
     struct archive_scrub *scrub = step->scrub;
     struct map map;
-    enum err err = find_map(archive, txn, &map);
+    enum err err = ERR_OK;
 
+    TRY(find_map(archive, txn, &map));
     for (size_t size = 0; err == ERR_OK && size < step->size && scrub->table < TABLES;) {
         MDB_val key = {.mv_size = scrub->key_size, .mv_data = scrub->key}, value = {0};
 
@@ -349,9 +331,10 @@ static enum err check_records(struct archive *archive, MDB_txn *txn, void *data)
             err = ERR_OK;
             continue;
         }
-        if (err != ERR_OK || key.mv_size > sizeof step->key ||
+        TRY(err);
+        if (key.mv_size > sizeof step->key ||
             !lmdb_check_value(map.base, map.page_size, map.last_page, bytes_of_val(value))) {
-            return err != ERR_OK ? err : ERR_CORRUPT;
+            return ERR_CORRUPT;
         }
         err = check_record(archive, txn, bytes_of_val(key), bytes_of_val(value), step);
         if (step->remedy != NO_REMEDY) {
@@ -371,11 +354,11 @@ static enum err reopen_floor(struct archive *archive, MDB_txn *txn)
 {
     struct archive_state state;
     struct chain chain;
-    enum err err = archive_state_get(archive, txn, &state);
 
-    return err == ERR_OK && archive_lmdb_trimmed_get(archive, txn, state.floor_index, &chain)
+    TRY(archive_state_get(archive, txn, &state));
+    return archive_lmdb_trimmed_get(archive, txn, state.floor_index, &chain)
                ? archive_lmdb_floor_put(archive, txn, state.floor_index, &chain)
-               : err;
+               : ERR_OK;
 }
 
 static enum err apply_remedy(struct archive *archive, MDB_txn *txn, void *data)
@@ -383,23 +366,21 @@ static enum err apply_remedy(struct archive *archive, MDB_txn *txn, void *data)
     struct step *step = data;
     MDB_dbi table = table_of(archive, step->scrub->table);
     uint64_t number = bytes_get_key_u64(step->key);
-    enum err err;
 
     if (step->remedy == WRITE_REVISION) {
         return archive_lmdb_put_revision(archive, txn, step->revision, number);
     }
     if (step->remedy == FETCH_BASE) {
-        err = reopen_floor(archive, txn);
+        TRY(reopen_floor(archive, txn));
         /* The other parts stay readable, unless this is part 0, the header. */
-        if (err != ERR_OK || bytes_get_u32(step->key + sizeof number) != 0) {
-            return err;
+        if (bytes_get_u32(step->key + sizeof number) != 0) {
+            return ERR_OK;
         }
     }
-    err = archive_lmdb_delete(
-        archive, txn, table, (MDB_val){.mv_size = step->key_size, .mv_data = step->key});
-    return err == ERR_OK && step->remedy != DELETE_RECORD
-               ? delete_range(archive, txn, table, number, number + 1)
-               : err;
+    TRY(archive_lmdb_delete(
+        archive, txn, table, (MDB_val){.mv_size = step->key_size, .mv_data = step->key}));
+    return step->remedy != DELETE_RECORD ? delete_range(archive, txn, table, number, number + 1)
+                                         : ERR_OK;
 }
 
 static void describe(const struct step *step, uint32_t table, char *out, size_t size)

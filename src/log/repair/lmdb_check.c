@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "log/repair/read_error.h"
 
 _Static_assert(MDB_VERSION_MAJOR == 0 && MDB_VERSION_MINOR == 9 && MDB_VERSION_PATCH < 90,
@@ -101,9 +102,9 @@ static void checker_deinit(struct checker *checker)
 static enum err read_exactly(struct checker *checker, uint64_t offset, void *base, size_t size)
 {
     size_t got = 0;
-    enum err err = read_error_read(checker->file, offset, base, size, &got);
 
-    return err == ERR_OK && got != size ? ERR_CORRUPT : err;
+    TRY(read_error_read(checker->file, offset, base, size, &got));
+    return got != size ? ERR_CORRUPT : ERR_OK;
 }
 
 /* Each page belongs to at most one tree, one value or the free list. */
@@ -183,25 +184,29 @@ static enum err check_free_pages(struct checker *checker, uint64_t offset, size_
 {
     size_t words[512] = {0};
     size_t count = 0, previous = SIZE_MAX;
-    enum err err =
-        size < sizeof count ? ERR_CORRUPT : read_exactly(checker, offset, &count, sizeof count);
 
-    if (err == ERR_OK && count >= size / sizeof count) {
+    if (size < sizeof count) {
+        return ERR_CORRUPT;
+    }
+    TRY(read_exactly(checker, offset, &count, sizeof count));
+    if (count >= size / sizeof count) {
         return ERR_CORRUPT;
     }
     offset += sizeof count;
-    while (err == ERR_OK && count > 0) {
+    while (count > 0) {
         size_t step = count < sizeof words / sizeof count ? count : sizeof words / sizeof count;
 
-        err = read_exactly(checker, offset, words, step * sizeof count);
-        for (size_t i = 0; err == ERR_OK && i < step; i++) {
-            err = words[i] < previous && claim(checker, words[i], 1) ? ERR_OK : ERR_CORRUPT;
+        TRY(read_exactly(checker, offset, words, step * sizeof count));
+        for (size_t i = 0; i < step; i++) {
+            if (words[i] >= previous || !claim(checker, words[i], 1)) {
+                return ERR_CORRUPT;
+            }
             previous = words[i];
         }
         offset += step * sizeof count;
         count -= step;
     }
-    return err;
+    return ERR_OK;
 }
 
 static size_t count_overflow_pages(size_t page_size, size_t value_size)
@@ -283,18 +288,14 @@ static enum err enter(struct checker *checker, size_t depth, size_t number, bool
 {
     struct level *level = &checker->levels[depth];
     struct page_header header;
-    enum err err;
 
     if (!claim(checker, number, 1)) {
         return ERR_CORRUPT;
     }
     checker->current = number;
     *level = (struct level){.page = checker->pages + depth * checker->page_size, .number = number};
-    err = read_exactly(
-        checker, (uint64_t)number * checker->page_size, level->page, checker->page_size);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_exactly(
+        checker, (uint64_t)number * checker->page_size, level->page, checker->page_size));
     memcpy(&header, level->page, sizeof header);
     if (header.number != number || header.flags != (is_leaf ? PAGE_LEAF : PAGE_BRANCH) ||
         header.lower <= sizeof header || header.lower % 2 != 0 || header.lower > header.upper ||
@@ -334,7 +335,6 @@ static enum err check_tree(
     struct checker *checker, enum tree_kind kind, const struct tree_record *tree)
 {
     size_t entered = 1;
-    enum err err;
 
     if ((tree->flags & TREE_FLAGS) != (kind == TREE_FREE_LIST ? TREE_INTEGER_KEYS : 0) ||
         tree->depth > DEPTH_MAX || (tree->root == NO_ROOT) != (tree->depth == 0)) {
@@ -345,18 +345,18 @@ static enum err check_tree(
     }
     checker->kind = kind;
     checker->entries = checker->key_size = 0;
-    err = enter(checker, 0, tree->root, tree->depth == 1);
-    while (err == ERR_OK && entered > 0) {
+    TRY(enter(checker, 0, tree->root, tree->depth == 1));
+    while (entered > 0) {
         const struct level *level = &checker->levels[entered - 1];
 
         if (level->next == level->nodes) {
             entered--;
         } else {
-            err = check_node(checker, entered - 1, tree->depth);
+            TRY(check_node(checker, entered - 1, tree->depth));
             entered += entered < tree->depth;
         }
     }
-    return err == ERR_OK && checker->entries != tree->entries ? ERR_CORRUPT : err;
+    return checker->entries != tree->entries ? ERR_CORRUPT : ERR_OK;
 }
 
 /* -- The file ---------------------------------------------------------------------------------- */
@@ -367,9 +367,7 @@ static enum err read_meta(struct checker *checker, size_t number, struct meta_pa
     size_t page_size = out_meta->free_list.page_size;
 
     checker->current = number;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (out_meta->header.flags != PAGE_META || out_meta->magic != MAGIC || out_meta->version != 1 ||
         page_size < PAGE_SIZE_MIN || page_size > LMDB_PAGE_SIZE_MAX ||
         (page_size & (page_size - 1)) != 0 || (number > 0 && page_size != checker->page_size)) {
@@ -383,15 +381,10 @@ static enum err read_meta(struct checker *checker, size_t number, struct meta_pa
 static enum err read_newer_meta(struct checker *checker, struct meta_page *out_meta)
 {
     struct meta_page metas[2] = {0};
-    enum err err = read_meta(checker, 0, &metas[0]);
     size_t newer;
 
-    if (err == ERR_OK) {
-        err = read_meta(checker, 1, &metas[1]);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_meta(checker, 0, &metas[0]));
+    TRY(read_meta(checker, 1, &metas[1]));
     newer = metas[0].transaction < metas[1].transaction;
     *out_meta = metas[newer];
     checker->current = newer;
@@ -408,22 +401,19 @@ static enum err read_newer_meta(struct checker *checker, struct meta_page *out_m
 static enum err check_all(struct checker *checker)
 {
     struct meta_page meta = {0};
-    enum err err = read_newer_meta(checker, &meta);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_newer_meta(checker, &meta));
     checker->seen = calloc(checker->last_page / 8 + 1, 1);
     checker->pages = malloc(DEPTH_MAX * (size_t)LMDB_PAGE_SIZE_MAX);
     if (checker->seen == NULL || checker->pages == NULL) {
         return ERR_NO_MEMORY;
     }
     note_extent(checker, 0, 2 * checker->page_size);
-    err = check_tree(checker, TREE_MAIN, &meta.main);
-    for (size_t i = 0; err == ERR_OK && i < checker->tables_count; i++) {
-        err = check_tree(checker, TREE_TABLE, &checker->tables[i]);
+    TRY(check_tree(checker, TREE_MAIN, &meta.main));
+    for (size_t i = 0; i < checker->tables_count; i++) {
+        TRY(check_tree(checker, TREE_TABLE, &checker->tables[i]));
     }
-    return err == ERR_OK ? check_tree(checker, TREE_FREE_LIST, &meta.free_list) : err;
+    return check_tree(checker, TREE_FREE_LIST, &meta.free_list);
 }
 
 enum err lmdb_check_file(struct env *env, const char *path, struct error *error)

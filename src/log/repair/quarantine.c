@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 
 struct listing {
     struct env *env;
@@ -60,9 +61,8 @@ static void take_file(void *data, const char *name)
 
 static enum err take_files(struct listing *listing)
 {
-    enum err err = env_dir_list(listing->env, listing->dir, take_file, listing);
-
-    return err == ERR_OK ? listing->err : err;
+    TRY(env_dir_list(listing->env, listing->dir, take_file, listing));
+    return listing->err;
 }
 
 /* With a lock file, the offline commands accept the directory. */
@@ -75,10 +75,9 @@ static enum err create_directory(struct env *env, const char *dir, const char *p
     if (err == ERR_OK || err == ERR_EXISTS) {
         err = env_dir_sync(env, dir);
     }
-    if (err == ERR_OK) {
-        err = join(lock_path, path, "lock");
-    }
-    return err == ERR_OK ? env_file_open(env, lock_path, ENV_FILE_CREATE, &lock, NULL) : err;
+    TRY(err);
+    TRY(join(lock_path, path, "lock"));
+    return env_file_open(env, lock_path, ENV_FILE_CREATE, &lock, NULL);
 }
 
 enum err quarantine_move(
@@ -86,25 +85,18 @@ enum err quarantine_move(
 {
     char target[PATH_MAX];
     struct listing listing = {.env = env, .dir = dir, .target = target, .scope = scope};
-    enum err err = name_directory(target, dir, number);
 
-    if (err == ERR_OK) {
-        err = create_directory(env, dir, target);
-    }
-    if (err == ERR_OK) {
-        err = take_files(&listing);
-    }
-    if (err == ERR_OK) {
-        err = env_dir_sync(env, target);
-    }
-    return err == ERR_OK ? env_dir_sync(env, dir) : err;
+    TRY(name_directory(target, dir, number));
+    TRY(create_directory(env, dir, target));
+    TRY(take_files(&listing));
+    TRY(env_dir_sync(env, target));
+    return env_dir_sync(env, dir);
 }
 
 enum err quarantine_discard(struct env *env, const char *dir, enum rebuild_scope scope)
 {
-    enum err err = take_files(&(struct listing){.env = env, .dir = dir, .scope = scope});
-
-    return err == ERR_OK ? env_dir_sync(env, dir) : err;
+    TRY(take_files(&(struct listing){.env = env, .dir = dir, .scope = scope}));
+    return env_dir_sync(env, dir);
 }
 
 static enum err remove_directory(struct env *env, const char *path)
@@ -122,17 +114,13 @@ static enum err remove_directory(struct env *env, const char *path)
 
 enum err quarantine_remove(struct env *env, const char *dir)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t number = 1; err == ERR_OK && number <= QUARANTINES_MAX; number++) {
+    for (uint32_t number = 1; number <= QUARANTINES_MAX; number++) {
         char path[PATH_MAX];
 
-        err = name_directory(path, dir, number);
-        if (err == ERR_OK) {
-            err = remove_directory(env, path);
-        }
+        TRY(name_directory(path, dir, number));
+        TRY(remove_directory(env, path));
     }
-    return err == ERR_OK ? env_dir_sync(env, dir) : err;
+    return env_dir_sync(env, dir);
 }
 
 struct contents {

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 
 enum { ATTEMPTS = 2, CHUNK = 64 << 10 };
 
@@ -41,13 +42,12 @@ enum err read_error_check_archive(struct env *env, const char *dir, struct error
 {
     AUTO(env_file_close) struct env_file *file = NULL;
     char marker[PATH_MAX], path[PATH_MAX];
-    enum err err;
 
     if (snprintf(path, sizeof path, "%s/archive", dir) >= PATH_MAX ||
         snprintf(marker, sizeof marker, "%s" READ_ERROR_SUFFIX, path) >= PATH_MAX ||
         env_file_open(env, marker, ENV_FILE_READ_ONLY, &file, NULL) != ERR_OK) {
         return ERR_OK;
     }
-    err = read_whole(env, path, error);
-    return err == ERR_OK ? env_path_remove(env, marker) : err;
+    TRY(read_whole(env, path, error));
+    return env_path_remove(env, marker);
 }

@@ -2,6 +2,7 @@
 #include "log/repair/scrubber.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 
 enum { PROBES_PER_STEP = 256 };
 
@@ -44,16 +45,12 @@ static enum err start(
 {
     struct archive_floor floor = {0};
     struct archive_mark mark = {0};
-    enum err err = ops->get_floor(archive, &floor);
 
-    if (err == ERR_OK) {
-        err = get_mark(ops, archive, &mark);
-    }
-    if (err == ERR_OK) {
-        *scrubber = (struct scrubber){
-            .phase = SCRUB_ENTRIES, .floor = floor.index, .next = floor.index, .last = mark.index};
-    }
-    return err;
+    TRY(ops->get_floor(archive, &floor));
+    TRY(get_mark(ops, archive, &mark));
+    *scrubber = (struct scrubber){
+        .phase = SCRUB_ENTRIES, .floor = floor.index, .next = floor.index, .last = mark.index};
+    return ERR_OK;
 }
 
 /* -- Entries ----------------------------------------------------------------------------------- */
@@ -82,8 +79,9 @@ static enum err find_end(
 {
     struct damaged_range *damage = &scrubber->damage;
     struct archive_mark mark = {0};
-    enum err err = get_mark(ops, archive, &mark);
+    enum err err = ERR_OK;
 
+    TRY(get_mark(ops, archive, &mark));
     for (unsigned i = 0; err == ERR_OK && i < PROBES_PER_STEP; i++) {
         damage->anchor = (struct archive_floor){.index = mark.index + 1,
             .revision = mark.revision_next,
@@ -177,25 +175,23 @@ static enum err check_tables(
 enum err scrubber_step(
     struct scrubber *scrubber, const struct archive_ops *ops, struct archive *archive)
 {
-    enum err err = ERR_OK;
-
     scrubber->size = 0;
     scrubber->finding = SCRUB_FOUND_NOTHING;
     switch (scrubber->phase) {
     case SCRUB_START:
         return start(scrubber, ops, archive);
     case SCRUB_ENTRIES:
-        err = read_entries(scrubber, ops, archive);
+        TRY(read_entries(scrubber, ops, archive));
         break;
     case SCRUB_IMAGE:
-        err = read_image(scrubber, ops, archive);
+        TRY(read_image(scrubber, ops, archive));
         break;
     case SCRUB_TABLES:
-        err = check_tables(scrubber, ops, archive);
+        TRY(check_tables(scrubber, ops, archive));
         break;
     case SCRUB_DONE:
         break;
     }
     /* Otherwise the whole archive would count as resident memory of the process. */
-    return err == ERR_OK && ops->unmap != NULL ? ops->unmap(archive) : err;
+    return ops->unmap != NULL ? ops->unmap(archive) : ERR_OK;
 }

@@ -6,6 +6,7 @@
 #include <xxhash.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 
 #define MAGIC 0x4d574b52u /* "RKWM" */
 
@@ -114,22 +115,18 @@ enum err watermark_read(struct env *env, const char *dir, struct watermark *out_
     AUTO(env_file_close) struct env_file *file = NULL;
     uint8_t bytes[WATERMARK_SIZE] = {0};
     size_t size = 0;
-    enum err err = open_file(env, dir, ENV_FILE_READ_ONLY, &file, NULL);
 
-    if (err == ERR_OK) {
-        err = env_file_read(file, 0, bytes, sizeof bytes, &size);
-    }
-    return err == ERR_OK ? watermark_decode(bytes_of(bytes, size), out_watermark) : err;
+    TRY(open_file(env, dir, ENV_FILE_READ_ONLY, &file, NULL));
+    TRY(env_file_read(file, 0, bytes, sizeof bytes, &size));
+    return watermark_decode(bytes_of(bytes, size), out_watermark);
 }
 
 enum err watermark_open(
     struct env *env, const char *dir, struct env_file **out_file, struct error *error)
 {
-    enum err err = open_file(env, dir, ENV_FILE_CREATE, out_file, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_file(env, dir, ENV_FILE_CREATE, out_file, error));
     err = env_dir_sync(env, dir);
     if (err != ERR_OK) {
         env_file_close(out_file);
@@ -142,9 +139,8 @@ enum err watermark_write(struct env_file *file, const struct watermark *watermar
 {
     uint8_t bytes[WATERMARK_SIZE];
     const struct bytes part = {.base = bytes, .size = sizeof bytes};
-    enum err err;
 
     watermark_encode(watermark, bytes);
-    err = env_file_write(file, 0, &part, 1);
-    return err == ERR_OK && is_durable ? env_file_sync(file) : err;
+    TRY(env_file_write(file, 0, &part, 1));
+    return is_durable ? env_file_sync(file) : ERR_OK;
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/retention/entry_age.h"
 
+#include "base/try.h"
+
 enum {
     SAMPLES = 16,
     SKEW_MS = 60000, /* Timestamps can be this much out of order with correct clocks. */
@@ -42,11 +44,8 @@ static enum err judge(const struct archive_ops *ops, struct archive *archive,
     *out_expired = false;
     for (uint64_t step = 0; step <= UINT32_MAX; step += step / 2 + 1) {
         uint64_t time_ms;
-        enum err err = read_time(ops, archive, query->last + step, &time_ms);
 
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(read_time(ops, archive, query->last + step, &time_ms));
         if (time_ms <= query->now_ms && time_ms + SKEW_MS >= earliest_ms) {
             *out_expired = query->now_ms - time_ms > query->age_ms;
             break;
@@ -59,14 +58,14 @@ enum err entry_age_is_expired(const struct archive_ops *ops, struct archive *arc
     const struct entry_age_query *query, bool *out_expired)
 {
     uint64_t latest_ms = 0;
-    enum err err = judge(ops, archive, query, 0, out_expired);
 
-    for (uint64_t i = 0; err == ERR_OK && *out_expired && i < SAMPLES; i++) {
+    TRY(judge(ops, archive, query, 0, out_expired));
+    for (uint64_t i = 0; *out_expired && i < SAMPLES; i++) {
         uint64_t time_ms;
 
-        err = read_time(
-            ops, archive, query->first + (query->last - query->first) * i / SAMPLES, &time_ms);
+        TRY(read_time(
+            ops, archive, query->first + (query->last - query->first) * i / SAMPLES, &time_ms));
         latest_ms = time_ms <= query->now_ms && time_ms > latest_ms ? time_ms : latest_ms;
     }
-    return err == ERR_OK && *out_expired ? judge(ops, archive, query, latest_ms, out_expired) : err;
+    return *out_expired ? judge(ops, archive, query, latest_ms, out_expired) : ERR_OK;
 }

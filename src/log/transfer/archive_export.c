@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/try.h"
 #include "log/archive_lmdb_env.h"
 #include "log/archive_lmdb_tome.h"
 
@@ -50,14 +51,13 @@ static enum err encode(
 {
     uint8_t head[ARCHIVE_EXPORT_HEAD] = {(uint8_t) export->table, (uint8_t)key.size};
     const struct bytes parts[] = {bytes_of(head, sizeof head), key, value, payload};
-    enum err err = ERR_OK;
 
     bytes_put_u32(head + 2, (uint32_t)value.size);
     bytes_put_u32(head + 6, (uint32_t)payload.size);
-    for (size_t i = 0; err == ERR_OK && i < sizeof parts / sizeof parts[0]; i++) {
-        err = buffer_append(&export->pending, parts[i].base, parts[i].size);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        TRY(buffer_append(&export->pending, parts[i].base, parts[i].size));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A reference to a segment is sent with the journal record that it names. */
@@ -66,16 +66,15 @@ static enum err add_record(struct archive_export *export, struct bytes key, stru
     struct archive *archive = export->archive;
     struct archive_reference reference;
     struct bytes payload = {0};
-    enum err err = key.size < sizeof(uint64_t) || key.size > UINT8_MAX ? ERR_CORRUPT : ERR_OK;
 
-    if (err == ERR_OK && mdb_cursor_dbi(export->cursor) == archive->headers &&
-        archive_reference_is_one(value)) {
-        err = archive_reference_decode(bytes_get_key_u64(key.base), value, &reference);
-        if (err == ERR_OK) {
-            err = archive_lmdb_tome_read(archive, &reference.place, &export->reader, &payload);
-        }
+    if (key.size < sizeof(uint64_t) || key.size > UINT8_MAX) {
+        return ERR_CORRUPT;
     }
-    return err == ERR_OK ? encode(export, key, value, payload) : err;
+    if (mdb_cursor_dbi(export->cursor) == archive->headers && archive_reference_is_one(value)) {
+        TRY(archive_reference_decode(bytes_get_key_u64(key.base), value, &reference));
+        TRY(archive_lmdb_tome_read(archive, &reference.place, &export->reader, &payload));
+    }
+    return encode(export, key, value, payload);
 }
 
 static enum err advance(struct archive_export *export)
@@ -120,11 +119,10 @@ static enum err fill(struct archive_export *export, size_t size)
 enum err archive_export_read(
     struct archive_export *export, uint8_t *out, size_t size, size_t *out_size)
 {
-    enum err err = export->sent == export->pending.size ? fill(export, size) : ERR_OK;
     struct bytes part;
 
-    if (err != ERR_OK) {
-        return err;
+    if (export->sent == export->pending.size) {
+        TRY(fill(export, size));
     }
     part = buffer_rest(&export->pending, export->sent, size);
     if (part.size > 0) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/transfer/archive_import.h"
 
+#include "base/try.h"
 #include "log/archive_lmdb.h"
 #include "log/archive_lmdb_purge.h"
 #include "log/archive_lmdb_tome.h"
@@ -46,12 +47,10 @@ bool archive_import_decode(struct bytes *stream, struct archive_import_record *o
 static enum err forget_segments(struct archive *archive, MDB_txn *txn)
 {
     struct archive_state state;
-    enum err err = archive_state_get(archive, txn, &state);
 
-    if (err == ERR_OK) {
-        err = archive_lmdb_tome_drop(archive, txn, &state);
-    }
-    return err == ERR_OK ? archive_state_put(archive, txn, &state) : err;
+    TRY(archive_state_get(archive, txn, &state));
+    TRY(archive_lmdb_tome_drop(archive, txn, &state));
+    return archive_state_put(archive, txn, &state);
 }
 
 static enum err store_record(
@@ -60,7 +59,6 @@ static enum err store_record(
     const MDB_val key = {
         .mv_size = record->key.size, .mv_data = (void *)(uintptr_t)record->key.base};
     struct archive_reference reference;
-    enum err err;
 
     if (record->table >= ARCHIVE_EXPORT_TABLES) {
         return record->table == ARCHIVE_EXPORT_TABLES ? forget_segments(archive, txn) : ERR_VERSION;
@@ -72,9 +70,8 @@ static enum err store_record(
         return archive_lmdb_put(
             archive, txn, archive_export_table(archive, record->table), key, record->value);
     }
-    err = archive_reference_decode(bytes_get_key_u64(record->key.base), record->value, &reference);
-    return err == ERR_OK ? archive_lmdb_take_in_payload(archive, txn, &reference, record->payload)
-                         : err;
+    TRY(archive_reference_decode(bytes_get_key_u64(record->key.base), record->value, &reference));
+    return archive_lmdb_take_in_payload(archive, txn, &reference, record->payload);
 }
 
 static enum err store_records(struct archive *archive, MDB_txn *txn, void *data)
@@ -94,25 +91,21 @@ static enum err store_records(struct archive *archive, MDB_txn *txn, void *data)
 
 static enum err store_pending(struct archive_import *import)
 {
-    enum err err = archive_lmdb_write(import->archive, store_records, import);
-
-    if (err == ERR_OK && import->stored > 0) {
+    TRY(archive_lmdb_write(import->archive, store_records, import));
+    if (import->stored > 0) {
         buffer_consume(&import->pending, import->stored);
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err archive_import_feed(struct archive_import *import, struct bytes chunk)
 {
-    enum err err = buffer_append(&import->pending, chunk.base, chunk.size);
-
-    return err == ERR_OK && import->pending.size >= TRANSACTION_SIZE ? store_pending(import) : err;
+    TRY(buffer_append(&import->pending, chunk.base, chunk.size));
+    return import->pending.size >= TRANSACTION_SIZE ? store_pending(import) : ERR_OK;
 }
 
 enum err archive_import_finish(struct archive_import *import)
 {
-    enum err err = store_pending(import);
-
-    return err == ERR_OK && (!import->is_complete || import->pending.size > 0) ? ERR_MALFORMED
-                                                                               : err;
+    TRY(store_pending(import));
+    return !import->is_complete || import->pending.size > 0 ? ERR_MALFORMED : ERR_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/pack.h"
+#include "base/try.h"
 #include "log/archive_bundle.h"
 #include "log/archive_lmdb.h"
 #include "log/archive_lmdb_env.h"
@@ -25,28 +26,26 @@ static enum err read_bundles(struct archive *archive, MDB_txn *txn, void *data)
 
     buffer_clear(batch->out);
     pack_writer_init(&writer, batch->out);
-    while (err == ERR_OK && index >= state.floor_index && index <= state.mark.index &&
+    TRY(err);
+    while (index >= state.floor_index && index <= state.mark.index &&
            index - batch->index < batch->count) {
         struct bytes record = {0};
         struct archive_view view;
         struct archive_key key;
 
-        err = archive_lmdb_group(archive, txn, index, NULL, &view);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(archive_lmdb_group(archive, txn, index, NULL, &view));
         key = archive_key_of(view.first_index);
-        err = archive_lmdb_get(txn, archive->headers, archive_key_val(&key), &record);
-        if (err != ERR_OK || !archive_bundle_is_one(record) ||
+        TRY(archive_lmdb_get(txn, archive->headers, archive_key_val(&key), &record));
+        if (!archive_bundle_is_one(record) ||
             batch->out->size + record.size + RECORD_OVERHEAD > BUNDLE_BATCH_SIZE_MAX) {
-            return err;
+            return ERR_OK;
         }
         pack_write_uint(&writer, view.first_index);
         pack_write_bin(&writer, record);
         index = view.first_index + view.count;
-        err = pack_writer_result(&writer);
+        TRY(pack_writer_result(&writer));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err bundle_batch_read(const struct archive_ops *ops, struct archive *archive, uint64_t index,
@@ -63,10 +62,9 @@ enum err bundle_batch_decode(
 {
     AUTO(buffer_deinit) struct buffer payload = {.size_max = PAYLOAD_MAX};
     struct pack_reader reader;
-    enum err err = ERR_OK;
 
     pack_reader_init(&reader, batch);
-    while (err == ERR_OK && count > 0 && reader.at < batch.size) {
+    while (count > 0 && reader.at < batch.size) {
         const uint64_t first = pack_read_uint(&reader, index);
         const struct bytes record = pack_read_bin(&reader, BUNDLE_BATCH_SIZE_MAX);
         struct archive_reference head;
@@ -76,19 +74,16 @@ enum err bundle_batch_decode(
         if (pack_reader_result(&reader) != ERR_OK || !archive_bundle_is_one(record)) {
             return ERR_MALFORMED;
         }
-        err = archive_bundle_decode(first, record, &head, &payload);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(archive_bundle_decode(first, record, &head, &payload));
         archive_tome_view_open(&view, &head, buffer_bytes(&payload));
         view.leaves_chain = true;
-        while (err == ERR_OK && count > 0 && archive_tome_view_next(&view, &entry)) {
+        while (count > 0 && archive_tome_view_next(&view, &entry)) {
             if (entry.index == index) {
                 index++;
                 count--;
-                err = on_entry(data, &entry);
+                TRY(on_entry(data, &entry));
             }
         }
     }
-    return err;
+    return ERR_OK;
 }
