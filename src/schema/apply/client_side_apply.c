@@ -3,6 +3,7 @@
 
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/apply/field_ownership.h"
 #include "schema/field/field.h"
 #include "schema/field_compare.h"
@@ -89,11 +90,8 @@ static enum err find_other_conflicts(const struct client_side_apply *input,
 {
     struct tree *tree = input->tree;
     struct doc managers = doc_array(), reduced = doc_array(), live;
-    enum err err = read_managers(input, &managers, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_managers(input, &managers, error));
     FOR_EACH (entry, &managers) {
         const struct doc set = field_ownership_set_of(entry);
         struct doc copy = tree_shallow(tree, entry);
@@ -121,10 +119,7 @@ enum err client_side_apply_merge(
         input->writer->subresource.size > 0 || !find_unchanged(input, &unchanged)) {
         return err;
     }
-    err = find_other_conflicts(input, &unchanged, apply, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_other_conflicts(input, &unchanged, apply, error));
     *apply = (struct managed_fields_apply){.is_forced = true};
     return managed_fields_apply(
         input->tree, input->object, input->live, input->config, input->writer, apply, error);
@@ -263,7 +258,6 @@ enum err client_side_apply_predict(
         applier_entry(tree, bytes_of_string(ANNOTATION_MANAGER), writer->version);
     struct doc names = find_client_side_names(tree, entries, &annotation);
     struct doc managers = doc_array(), last, set, live;
-    enum err err;
 
     if (tree_has(&names, &name) && read_annotation(input, &last, &set)) {
         field_ownership_add(tree, &managers, &owner, &set);
@@ -275,10 +269,7 @@ enum err client_side_apply_predict(
     field_ownership_add(tree, &managers, &keeper, &annotation);
     live = with_managers(tree, input->live, managers);
     *apply = (struct managed_fields_apply){.is_forced = true};
-    err = managed_fields_apply(tree, input->object, &live, input->config, writer, apply, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(managed_fields_apply(tree, input->object, &live, input->config, writer, apply, error));
     drop_former_strategy(input, &apply->merged);
     return tree->err;
 }

@@ -15,7 +15,9 @@ static bool convert_pair(struct tree *tree, const struct field_converter *conver
     }
     err = converter->convert(converter->data, a, to);
     second = a == b ? err : converter->convert(converter->data, b, to);
-    err = err != ERR_OK ? err : second;
+    if (err == ERR_OK) {
+        err = second;
+    }
     tree->err = err == ERR_NOT_FOUND ? ERR_OK : err;
     return err == ERR_OK;
 }

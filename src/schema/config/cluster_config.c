@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/field/field.h"
 #include "schema/groups/admissionregistration/webhook_config.h"
@@ -155,58 +156,36 @@ static enum err read_masks(
 
     config->node_mask = (unsigned)mask;
     config->node_mask6 = (unsigned)mask6;
-    return err != ERR_OK ? err
-                         : check_mask(&config->pods6, mask6, 0,
-                               (IP_V6_SIZE - IP_V4_SIZE) * 8 + config->node_mask, error);
+    TRY(err);
+    return check_mask(
+        &config->pods6, mask6, 0, (IP_V6_SIZE - IP_V4_SIZE) * 8 + config->node_mask, error);
 }
 
 enum err cluster_config_override(
     struct cluster_config *config, const struct cluster_config_input *input, struct error *error)
 {
     struct cluster_config next = *config;
-    enum err err = ERR_OK;
 
     if (input->cluster_cidr.size > 0) {
-        err = read_cidr(&next, input->cluster_cidr, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(read_cidr(&next, input->cluster_cidr, error));
     }
     if (input->domain.size > 0) {
-        err = read_domain(&next, input->domain, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(read_domain(&next, input->domain, error));
     }
     if (input->node_ports.size > 0) {
-        err = read_ports(&next, input->node_ports, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(read_ports(&next, input->node_ports, error));
     }
     if (input->disable.size > 0) {
-        err = read_disable(&next, input->disable, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(read_disable(&next, input->disable, error));
     }
     if (input->issuers.size > 0) {
-        err =
-            read_urls("--service-account-issuer", input->issuers, ISSUERS_MAX, next.issuers, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(read_urls(
+            "--service-account-issuer", input->issuers, ISSUERS_MAX, next.issuers, error));
     }
     if (input->jwks_uri.size > 0) {
-        err = read_urls("--service-account-jwks-uri", input->jwks_uri, 1, next.jwks_uri, error);
+        TRY(read_urls("--service-account-jwks-uri", input->jwks_uri, 1, next.jwks_uri, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_masks(&next, input, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_masks(&next, input, error));
     *config = next;
     return ERR_OK;
 }
@@ -285,12 +264,10 @@ enum err cluster_config_read(
         .node_mask = (uint64_t)GET_INT(spec, ClusterConfigSpec.nodeCIDRMaskSizeIPv4),
         .node_mask6 = (uint64_t)GET_INT(spec, ClusterConfigSpec.nodeCIDRMaskSizeIPv6)};
     struct cluster_config config = cluster_config_default;
-    enum err err = cluster_config_override(&config, &input, error);
 
-    if (err == ERR_OK) {
-        *out_config = config;
-    }
-    return err;
+    TRY(cluster_config_override(&config, &input, error));
+    *out_config = config;
+    return ERR_OK;
 }
 
 struct doc cluster_config_doc(struct tree *tree, const struct cluster_config *config)

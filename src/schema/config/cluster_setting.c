@@ -2,6 +2,7 @@
 #include "schema/config/cluster_setting.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/network/port_list.h"
 #include "schema/schema.h"
 #include "schema/syntax.h"
@@ -66,7 +67,6 @@ enum err cluster_settings_override(
     struct cluster_settings *settings, const struct cluster_settings *flags, struct error *error)
 {
     struct cluster_settings next = *settings;
-    enum err err;
 
     for (enum cluster_setting i = 0; i < SETTING_COUNT; i++) {
         if (flags->values[i].size > CLUSTER_SETTING_SIZE_MAX) {
@@ -78,11 +78,11 @@ enum err cluster_settings_override(
         }
     }
     /* Unchanged values are not checked, because a newer server may have written them. */
-    err = cluster_settings_are_equal(settings, &next) ? ERR_OK : check(next.values, error);
-    if (err == ERR_OK) {
-        *settings = next;
+    if (!cluster_settings_are_equal(settings, &next)) {
+        TRY(check(next.values, error));
     }
-    return err;
+    *settings = next;
+    return ERR_OK;
 }
 
 bool cluster_settings_are_equal(const struct cluster_settings *a, const struct cluster_settings *b)

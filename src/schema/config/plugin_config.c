@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/config/config_shape.h"
 #include "schema/pod/pod_security.h"
 #include "schema/syntax.h"
@@ -36,9 +37,9 @@ static enum err parse_defaults(struct parser *parser, const struct doc *defaults
     static const struct config_key keys[] = {{"enforce", DOC_STRING},
         {"enforce-version", DOC_STRING}, {"audit", DOC_STRING}, {"audit-version", DOC_STRING},
         {"warn", DOC_STRING}, {"warn-version", DOC_STRING}, {0}};
-    enum err err = config_shape_check(defaults, keys, ITEMS_MAX, parser->error);
 
-    for (const struct config_key *key = keys; err == ERR_OK && key->name != NULL; key++) {
+    TRY(config_shape_check(defaults, keys, ITEMS_MAX, parser->error));
+    for (const struct config_key *key = keys; key->name != NULL; key++) {
         struct bytes value = tree_text(defaults, key->name);
         const char *problem = pod_security_label_error(
             text_format(parser->tree.arena, POD_SECURITY_PREFIX "%s", key->name), value);
@@ -52,7 +53,7 @@ static enum err parse_defaults(struct parser *parser, const struct doc *defaults
         append(parser, SETTING_POD_SECURITY_DEFAULTS,
             tree_format(&parser->tree, "%s=%.*s", key->name, TEXT_OF(value)));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err parse_exemptions(struct parser *parser, const struct doc *exemptions)
@@ -61,9 +62,9 @@ static enum err parse_exemptions(struct parser *parser, const struct doc *exempt
         {"namespaces", DOC_ARRAY}, {"usernames", DOC_ARRAY}, {"runtimeClasses", DOC_ARRAY}, {0}};
     static const enum cluster_setting settings[] = {
         SETTING_EXEMPT_NAMESPACES, SETTING_EXEMPT_USERNAMES, SETTING_EXEMPT_RUNTIME_CLASSES};
-    enum err err = config_shape_check(exemptions, keys, ITEMS_MAX, parser->error);
 
-    for (size_t k = 0; err == ERR_OK && k < sizeof settings / sizeof settings[0]; k++) {
+    TRY(config_shape_check(exemptions, keys, ITEMS_MAX, parser->error));
+    for (size_t k = 0; k < sizeof settings / sizeof settings[0]; k++) {
         const struct doc *list = tree_at(exemptions, keys[k].name);
 
         for (uint32_t i = 0; i < tree_count(list); i++) {
@@ -78,19 +79,17 @@ static enum err parse_exemptions(struct parser *parser, const struct doc *exempt
             append(parser, settings[k], *name);
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err parse_pod_security(struct parser *parser, const struct doc *config)
 {
     static const struct config_key keys[] = {{"apiVersion", DOC_STRING}, {"kind", DOC_STRING},
         {"defaults", DOC_OBJECT}, {"exemptions", DOC_OBJECT}, {0}};
-    enum err err = config_shape_check(config, keys, ITEMS_MAX, parser->error);
 
-    if (err == ERR_OK) {
-        err = parse_defaults(parser, tree_at(config, "defaults"));
-    }
-    return err == ERR_OK ? parse_exemptions(parser, tree_at(config, "exemptions")) : err;
+    TRY(config_shape_check(config, keys, ITEMS_MAX, parser->error));
+    TRY(parse_defaults(parser, tree_at(config, "defaults")));
+    return parse_exemptions(parser, tree_at(config, "exemptions"));
 }
 
 /* -- PodNodeSelector --------------------------------------------------------------------------- */
@@ -99,9 +98,9 @@ static enum err parse_node_selectors(struct parser *parser, const struct doc *co
 {
     static const struct config_key keys[] = {{"podNodeSelectorPluginConfig", DOC_OBJECT}, {0}};
     const struct doc *selectors = tree_at(config, keys[0].name);
-    enum err err = config_shape_check(config, keys, ITEMS_MAX, parser->error);
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(selectors); i++) {
+    TRY(config_shape_check(config, keys, ITEMS_MAX, parser->error));
+    for (uint32_t i = 0; i < tree_count(selectors); i++) {
         const struct doc *selector = &selectors->members[i].value;
         struct bytes name = doc_key(&selectors->members[i]);
         struct doc labels;
@@ -117,7 +116,7 @@ static enum err parse_node_selectors(struct parser *parser, const struct doc *co
         append(parser, SETTING_POD_NODE_SELECTORS,
             tree_format(&parser->tree, "%.*s:%.*s", TEXT_OF(name), TEXT_OF(doc_bytes(selector))));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- EventRateLimit ---------------------------------------------------------------------------- */
@@ -134,13 +133,14 @@ static enum err parse_limit(struct parser *parser, const struct doc *given)
     enum err err = config_shape_check(given, keys, ITEMS_MAX, parser->error);
 
     append(parser, SETTING_EVENT_RATE_LIMITS, doc_string(text));
-    if (err == ERR_OK && !(plugin_config_next_limit(&text, &limit) &&
-                             bytes_are_equal(limit.type_name, tree_text(given, "type")))) {
+    TRY(err);
+    if (!(plugin_config_next_limit(&text, &limit) &&
+            bytes_are_equal(limit.type_name, tree_text(given, "type")))) {
         return error_set(parser->error, ERR_INVALID,
             "limits: expected the type Server, Namespace, User or SourceAndObject, and a positive "
             "qps and burst");
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err parse_limits(struct parser *parser, const struct doc *config)
@@ -148,12 +148,12 @@ static enum err parse_limits(struct parser *parser, const struct doc *config)
     static const struct config_key keys[] = {
         {"apiVersion", DOC_STRING}, {"kind", DOC_STRING}, {"limits", DOC_ARRAY}, {0}};
     const struct doc *limits = tree_at(config, "limits");
-    enum err err = config_shape_check(config, keys, EVENT_LIMITS_MAX, parser->error);
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(limits); i++) {
-        err = parse_limit(parser, &limits->elements[i]);
+    TRY(config_shape_check(config, keys, EVENT_LIMITS_MAX, parser->error));
+    for (uint32_t i = 0; i < tree_count(limits); i++) {
+        TRY(parse_limit(parser, &limits->elements[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Entry points ------------------------------------------------------------------------------ */

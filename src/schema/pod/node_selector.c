@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { ARENA_MAX = 16 << 20 };
@@ -43,28 +44,23 @@ static enum err read_requirements(
     const struct doc *list, struct arena *arena, struct label_selector *selector)
 {
     uint32_t count = tree_count(list);
-    enum err err = ERR_OK;
 
     *selector = (struct label_selector){.count = count, .capacity = count};
     selector->items = arena_alloc_array(arena, count, sizeof *selector->items);
     if (selector->items == NULL) {
         return arena_refusal(arena, count * sizeof *selector->items);
     }
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
-        err = read_requirement(&list->elements[i], arena, &selector->items[i]);
+    for (uint32_t i = 0; i < count; i++) {
+        TRY(read_requirement(&list->elements[i], arena, &selector->items[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err node_selector_read_term(
     const struct doc *doc, struct arena *arena, struct node_selector_term *term)
 {
-    enum err err =
-        read_requirements(GET(doc, NodeSelectorTerm.matchExpressions), arena, &term->labels);
-
-    return err == ERR_OK
-               ? read_requirements(GET(doc, NodeSelectorTerm.matchFields), arena, &term->fields)
-               : err;
+    TRY(read_requirements(GET(doc, NodeSelectorTerm.matchExpressions), arena, &term->labels));
+    return read_requirements(GET(doc, NodeSelectorTerm.matchFields), arena, &term->fields);
 }
 
 bool node_selector_term_matches(

@@ -25,7 +25,9 @@ static void add_string(struct strings *strings, struct bytes word)
                                   : arena_alloc(strings->tree->arena, capacity * sizeof *items);
 
         if (items == NULL) {
-            strings->tree->err = strings->tree->err == ERR_OK ? ERR_NO_MEMORY : strings->tree->err;
+            if (strings->tree->err == ERR_OK) {
+                strings->tree->err = ERR_NO_MEMORY;
+            }
             return;
         }
         if (strings->count > 0) {
@@ -69,7 +71,9 @@ static struct bytes join(const struct strings *strings, const char *quotes, cons
     }
     text = strings->tree->err != ERR_OK ? NULL : arena_alloc(strings->tree->arena, size + 1);
     if (text == NULL) {
-        strings->tree->err = strings->tree->err == ERR_OK ? ERR_NO_MEMORY : strings->tree->err;
+        if (strings->tree->err == ERR_OK) {
+            strings->tree->err = ERR_NO_MEMORY;
+        }
         return bytes_of(NULL, 0);
     }
     for (uint32_t i = 0; i < strings->count; i++) {

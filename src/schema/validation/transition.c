@@ -302,5 +302,7 @@ void transition_check(const struct schema_kind *kind, const struct doc *object,
         check_job_indexes(&validation);
         check_job_counts(&validation);
     }
-    issues->err = issues->err == ERR_OK ? validation.tree.err : issues->err;
+    if (issues->err == ERR_OK) {
+        issues->err = validation.tree.err;
+    }
 }

@@ -7,7 +7,9 @@ static struct doc lower_case(struct tree *tree, struct bytes text)
     uint8_t *copy = arena_copy(tree->arena, text);
 
     if (copy == NULL) {
-        tree->err = tree->err == ERR_OK ? arena_refusal(tree->arena, text.size) : tree->err;
+        if (tree->err == ERR_OK) {
+            tree->err = arena_refusal(tree->arena, text.size);
+        }
         return doc_null();
     }
     for (size_t i = 0; i < text.size; i++) {

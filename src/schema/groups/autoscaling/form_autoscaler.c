@@ -83,7 +83,9 @@ static void annotate(
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_MAX};
 
-    tree->err = tree->err == ERR_OK ? doc_json_encode(value, DOC_JSON_COMPACT, &text) : tree->err;
+    if (tree->err == ERR_OK) {
+        tree->err = doc_json_encode(value, DOC_JSON_COMPACT, &text);
+    }
     tree_set(tree, annotations, name, tree_copy_text(tree, buffer_bytes(&text)));
 }
 

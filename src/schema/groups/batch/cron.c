@@ -2,6 +2,7 @@
 #include "schema/groups/batch/cron.h"
 
 #include "base/text.h"
+#include "base/try.h"
 
 enum {
     FIELDS = 5,
@@ -85,21 +86,19 @@ static enum err read_range(
     struct bytes range = bytes_of(NULL, 0), step_text = text;
     unsigned ends[2], step = 1;
     bool is_one, has_step;
-    enum err err;
+    enum err err = ERR_OK;
 
     (void)text_next(&step_text, '/', &range);
     has_step = range.size < text.size;
-    err = read_ends(field, range, text, ends, &is_one, error);
-    if (err == ERR_OK && has_step) {
+    TRY(read_ends(field, range, text, ends, &is_one, error));
+    if (has_step) {
         if (memchr(step_text.base, '/', step_text.size) != NULL) {
             return error_set(error, ERR_MALFORMED, "too many slashes: %.*s", TEXT_OF(text));
         }
         err = read_number(&(struct field){.names = ""}, step_text, &step, error);
         ends[1] = is_one ? field->max : ends[1];
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (ends[0] < field->min) {
         return error_set(error, ERR_MALFORMED, "beginning of range (%u) below minimum (%u): %.*s",
             ends[0], field->min, TEXT_OF(text));
@@ -201,7 +200,6 @@ enum err cron_parse(struct bytes text, struct cron *out_cron, struct error *erro
     uint64_t bits[FIELDS];
     bool is_any[FIELDS];
     unsigned count;
-    enum err err = ERR_OK;
 
     if (text.size == 0) {
         return error_set(error, ERR_MALFORMED, "empty spec string");
@@ -214,18 +212,16 @@ enum err cron_parse(struct bytes text, struct cron *out_cron, struct error *erro
         return error_set(error, ERR_MALFORMED, "expected exactly 5 fields, found %u: [%.*s]", count,
             TEXT_OF(text));
     }
-    for (int i = 0; i < FIELDS && err == ERR_OK; i++) {
-        err = read_field(&fields[i], parts[i], &bits[i], &is_any[i], error);
+    for (int i = 0; i < FIELDS; i++) {
+        TRY(read_field(&fields[i], parts[i], &bits[i], &is_any[i], error));
     }
-    if (err == ERR_OK) {
-        *out_cron = (struct cron){.minutes = bits[0],
-            .hours = (uint32_t)bits[1],
-            .days = (uint32_t)bits[2],
-            .months = (uint16_t)bits[3],
-            .weekdays = (uint8_t)bits[4],
-            .is_any_day = is_any[2] || is_any[4]};
-    }
-    return err;
+    *out_cron = (struct cron){.minutes = bits[0],
+        .hours = (uint32_t)bits[1],
+        .days = (uint32_t)bits[2],
+        .months = (uint16_t)bits[3],
+        .weekdays = (uint8_t)bits[4],
+        .is_any_day = is_any[2] || is_any[4]};
+    return ERR_OK;
 }
 
 /* -- The next time ----------------------------------------------------------------------------- */

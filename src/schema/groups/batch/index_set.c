@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/try.h"
 
 enum { CAPACITY_MIN = 8, SPAN_TEXT_MAX = 32 };
 
@@ -68,40 +69,34 @@ static enum err read_span(
     if (err != ERR_OK || first.size == text.size) {
         return err;
     }
-    err = read_number(last, end, &out_span->last, error);
-    return err == ERR_OK ? check_order(out_span->first, out_span->last, error) : err;
+    TRY(read_number(last, end, &out_span->last, error));
+    return check_order(out_span->first, out_span->last, error);
 }
 
 enum err index_set_read(struct bytes text, uint32_t end, struct arena *arena,
     struct index_set *out_set, struct error *error)
 {
     struct bytes part;
-    enum err err = ERR_OK;
 
     *out_set = (struct index_set){0};
-    while (err == ERR_OK && text_next(&text, ',', &part)) {
+    while (text_next(&text, ',', &part)) {
         struct index_span *before =
             out_set->count == 0 ? NULL : &out_set->spans[out_set->count - 1];
         struct index_span span = {0};
 
-        err = read_span(part, end, &span, error);
-        if (err == ERR_OK && before != NULL) {
-            err = check_order(before->last, span.first, error);
-        }
-        if (err != ERR_OK) {
-            return err;
+        TRY(read_span(part, end, &span, error));
+        if (before != NULL) {
+            TRY(check_order(before->last, span.first, error));
         }
         out_set->total += (uint64_t)span.last - span.first + 1;
         if (before != NULL && before->last + 1 == span.first) {
             before->last = span.last;
             continue;
         }
-        err = reserve(out_set, arena);
-        if (err == ERR_OK) {
-            out_set->spans[out_set->count++] = span;
-        }
+        TRY(reserve(out_set, arena));
+        out_set->spans[out_set->count++] = span;
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Return the position of the first span that ends at or after `number`. */
@@ -142,10 +137,10 @@ enum err index_set_add(struct index_set *set, uint32_t number, struct arena *are
     uint32_t position = lower_bound(set, number);
     struct index_span *spans;
     bool joins_before, joins_after;
-    enum err err = reserve(set, arena);
 
-    if (err != ERR_OK || index_set_has(set, number)) {
-        return err;
+    TRY(reserve(set, arena));
+    if (index_set_has(set, number)) {
+        return ERR_OK;
     }
     spans = set->spans;
     joins_before = position > 0 && spans[position - 1].last + 1 == number;
@@ -204,9 +199,7 @@ uint64_t index_set_common(const struct index_set *a, const struct index_set *b)
 
 enum err index_set_write(const struct index_set *set, struct buffer *buffer)
 {
-    enum err err = ERR_OK;
-
-    for (uint32_t i = 0; i < set->count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < set->count; i++) {
         const struct index_span *span = &set->spans[i];
         char text[SPAN_TEXT_MAX];
         int size = snprintf(text, sizeof text, "%s%u", i == 0 ? "" : ",", span->first);
@@ -215,7 +208,7 @@ enum err index_set_write(const struct index_set *set, struct buffer *buffer)
             size += snprintf(text + size, sizeof text - (size_t)size, "%c%u",
                 span->last == span->first + 1 ? ',' : '-', span->last);
         }
-        err = buffer_append(buffer, text, (size_t)size);
+        TRY(buffer_append(buffer, text, (size_t)size));
     }
-    return err;
+    return ERR_OK;
 }
