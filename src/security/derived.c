@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "security/openssl.h"
 
 enum {
@@ -57,11 +58,8 @@ enum err derived_secret(
     AUTO(release_bignum) BIGNUM *secret = NULL;
     uint8_t number[NUMBER_MAX];
     bool is_derived;
-    enum err err = openssl_key_read(ca_key, "the CA key", &key, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(openssl_key_read(ca_key, "the CA key", &key, error));
     if (!EVP_PKEY_is_a(key, "EC")) {
         return error_set(error, ERR_UNSUPPORTED, "the CA key is not an EC key");
     }

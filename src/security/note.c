@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "security/derived.h"
 #include "security/openssl.h"
 
@@ -84,10 +85,7 @@ enum err note_key_derive(
     if (err != ERR_OK) {
         return error_set(error, err, "%s is not a valid key name", name);
     }
-    err = derived_secret(ca_key, PURPOSE, seed, sizeof seed, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(derived_secret(ca_key, PURPOSE, seed, sizeof seed, error));
     err = wrap_key(bytes_of_string(name),
         EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, seed, sizeof seed), out_key);
     OPENSSL_cleanse(seed, sizeof seed);
@@ -102,18 +100,14 @@ static enum err read_line(struct bytes line, struct note_key **out_key)
     struct bytes name;
     struct bytes id;
     char digits[ID_DIGITS];
-    enum err err;
 
     if (!text_next(&line, '+', &name) || !text_next(&line, '+', &id) || !is_name(name) ||
         id.size != ID_DIGITS || base64_decode(line, &typed) != ERR_OK ||
         typed.size != 1 + KEY_SIZE || typed.base[0] != ED25519) {
         return ERR_MALFORMED;
     }
-    err = wrap_key(name,
-        EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, typed.base + 1, KEY_SIZE), out_key);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(wrap_key(name,
+        EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, typed.base + 1, KEY_SIZE), out_key));
     text_write_hex(bytes_of((*out_key)->id, ID_SIZE), digits);
     if (memcmp(digits, id.base, sizeof digits) != 0) {
         note_key_destroy(out_key);
@@ -157,23 +151,13 @@ enum err note_key_publish(const struct note_key *key, struct buffer *out_text)
     char head[NOTE_NAME_MAX + ID_DIGITS + 3];
     char digits[ID_DIGITS + 1] = "";
     char *base = NULL;
-    enum err err;
     int size;
 
     text_write_hex(bytes_of(key->id, sizeof key->id), digits);
     size = snprintf(head, sizeof head, "%s+%s+", key->name, digits);
-    err = buffer_append(out_text, head, (size_t)size);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = base64_encode(bytes_of(key->typed, sizeof key->typed), out_text);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(out_text, "\n", 1);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out_text, head, (size_t)size));
+    TRY(base64_encode(bytes_of(key->typed, sizeof key->typed), out_text));
+    TRY(buffer_append(out_text, "\n", 1));
     if (pem == NULL || PEM_write_bio_PUBKEY(pem, key->key) <= 0) {
         return openssl_fail(NULL, ERR_NO_MEMORY, "cannot write a public key");
     }
@@ -190,25 +174,15 @@ enum err note_sign(const struct note_key *key, struct bytes text, struct buffer 
     char head[NOTE_NAME_MAX + sizeof DASH + 2];
     size_t size = SIGNATURE_SIZE;
     int head_size = snprintf(head, sizeof head, "\n" DASH "%s ", key->name);
-    enum err err;
 
     memcpy(signature, key->id, ID_SIZE);
     if (context == NULL || EVP_DigestSignInit(context, NULL, NULL, NULL, key->key) <= 0 ||
         EVP_DigestSign(context, signature + ID_SIZE, &size, text.base, text.size) <= 0) {
         return openssl_fail(NULL, ERR_NO_MEMORY, "cannot sign a checkpoint");
     }
-    err = buffer_append(out_note, text.base, text.size);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(out_note, head, (size_t)head_size);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = base64_encode(bytes_of(signature, sizeof signature), out_note);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out_note, text.base, text.size));
+    TRY(buffer_append(out_note, head, (size_t)head_size));
+    TRY(base64_encode(bytes_of(signature, sizeof signature), out_note));
     return buffer_append(out_note, "\n", 1);
 }
 

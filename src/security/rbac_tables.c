@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 
@@ -165,11 +166,8 @@ static void clear_role(struct rbac *rbac, struct rbac_role *role)
 enum err rbac_add_role(struct rbac *rbac, struct bytes namespace, const struct doc *role)
 {
     struct rbac_role *entry;
-    enum err err = need_role(rbac, namespace, name_of(role), &entry);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(need_role(rbac, namespace, name_of(role), &entry));
     clear_role(rbac, entry);
     entry->doc = role;
     entry->givers = (struct cluster_role_givers){.roles = &entry->doc, .count = 1};
@@ -183,13 +181,11 @@ enum err rbac_add_role(struct rbac *rbac, struct bytes namespace, const struct d
 enum err rbac_remove_role(struct rbac *rbac, struct bytes namespace, const struct doc *role)
 {
     struct rbac_role *entry;
-    enum err err = need_role(rbac, namespace, name_of(role), &entry);
 
-    if (err == ERR_OK) {
-        clear_role(rbac, entry);
-        drop_role_if_unused(rbac, entry);
-    }
-    return err;
+    TRY(need_role(rbac, namespace, name_of(role), &entry));
+    clear_role(rbac, entry);
+    drop_role_if_unused(rbac, entry);
+    return ERR_OK;
 }
 
 /* -- Aggregation ------------------------------------------------------------------------------- */
@@ -215,27 +211,22 @@ static enum err aggregate(
     AUTO(arena_deinit) struct arena scratch = {.size_max = MEMORY_MAX};
     struct cluster_role_givers givers;
     size_t size;
-    enum err err = cluster_role_find_givers(all, count, role->doc, &scratch, &givers);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cluster_role_find_givers(all, count, role->doc, &scratch, &givers));
     /* The rules are not copied, or each role that aggregates a large one would be as large. */
     size = givers.count * sizeof *givers.roles;
     role->givers = (struct cluster_role_givers){arena_alloc(&rbac->givers, size), givers.count};
     if (role->givers.roles == NULL) {
         return arena_refusal(&rbac->givers, size);
     }
-    for (uint32_t i = 0; i < givers.count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < givers.count; i++) {
         struct rbac_role *giver;
 
         role->givers.roles[i] = givers.roles[i];
-        err = need_role(rbac, bytes_of(NULL, 0), name_of(givers.roles[i]), &giver);
-        if (err == ERR_OK) {
-            giver->is_giver = true;
-        }
+        TRY(need_role(rbac, bytes_of(NULL, 0), name_of(givers.roles[i]), &giver));
+        giver->is_giver = true;
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err rbac_seal(struct rbac *rbac)
@@ -337,11 +328,8 @@ static enum err add_grant(
 {
     struct rbac_subject *subject;
     struct rbac_grant *grant;
-    enum err err = need_subject(rbac, key, &subject);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(need_subject(rbac, key, &subject));
     grant = malloc(sizeof *grant + name.size);
     if (grant == NULL) {
         return ERR_NO_MEMORY;
@@ -383,12 +371,10 @@ static enum err change_binding(
     const struct doc *subjects = GET(binding, RoleBinding.subjects);
     const bool is_cluster_role = text_is(tree_text(ref, "kind"), "ClusterRole");
     struct rbac_role *role;
-    enum err err = need_role(
-        rbac, is_cluster_role ? bytes_of(NULL, 0) : namespace, tree_text(ref, "name"), &role);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(need_role(
+        rbac, is_cluster_role ? bytes_of(NULL, 0) : namespace, tree_text(ref, "name"), &role));
     for (uint32_t i = 0; err == ERR_OK && i < tree_count(subjects); i++) {
         struct bytes key;
 

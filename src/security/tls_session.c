@@ -13,6 +13,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "base/uninitialized.h"
 
 enum {
@@ -315,18 +316,12 @@ static enum err read_records(
 enum err tls_session_read(struct tls_session *session, void *base, size_t size, size_t *out_size)
 {
     CHECK(size > 0);
-    if (session->error.code != ERR_OK) {
-        return session->error.code;
-    }
+    TRY(session->error.code);
     if (session->is_peer_closed) {
         return ERR_CLOSED;
     }
     if (!session->is_ready) {
-        enum err err = shake_hands(session);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(shake_hands(session));
         if (!session->is_ready) {
             CHECK(session->input.size == 0);
             *out_size = 0;
@@ -339,9 +334,7 @@ enum err tls_session_read(struct tls_session *session, void *base, size_t size, 
 enum err tls_session_end(struct tls_session *session)
 {
     session->input = (struct bytes){0};
-    if (session->error.code != ERR_OK) {
-        return session->error.code;
-    }
+    TRY(session->error.code);
     if (session->is_peer_closed) {
         return ERR_CLOSED;
     }
@@ -374,30 +367,29 @@ static enum err write_parts(struct tls_session *session, const struct bytes *par
 {
     UNINITIALIZED uint8_t staged[TLS_RECORD_SIZE_MAX];
     size_t staged_size = 0;
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; i < count && err == ERR_OK; i++) {
+    for (size_t i = 0; i < count; i++) {
         struct bytes part = parts[i];
 
-        while (part.size > 0 && err == ERR_OK) {
+        while (part.size > 0) {
             size_t size = part.size - part.size % TLS_RECORD_SIZE_MAX;
 
             if (staged_size == 0 && size > 0) {
-                err = write_record(session, part.base, size);
+                TRY(write_record(session, part.base, size));
             } else {
                 size = sizeof staged - staged_size;
                 size = size < part.size ? size : part.size;
                 memcpy(staged + staged_size, part.base, size);
                 staged_size += size;
                 if (staged_size == sizeof staged) {
-                    err = write_record(session, staged, staged_size);
+                    TRY(write_record(session, staged, staged_size));
                     staged_size = 0;
                 }
             }
             part = bytes_of(part.base + size, part.size - size);
         }
     }
-    return err == ERR_OK && staged_size > 0 ? write_record(session, staged, staged_size) : err;
+    return staged_size > 0 ? write_record(session, staged, staged_size) : ERR_OK;
 }
 
 enum err tls_session_write(struct tls_session *session, const struct bytes *parts, size_t count)
@@ -406,9 +398,7 @@ enum err tls_session_write(struct tls_session *session, const struct bytes *part
     size_t size = 0;
 
     CHECK(session->is_ready);
-    if (session->error.code != ERR_OK) {
-        return session->error.code;
-    }
+    TRY(session->error.code);
     if (session->is_closed) {
         return ERR_CLOSED;
     }

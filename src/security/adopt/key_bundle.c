@@ -5,6 +5,7 @@
 
 #include "base/base64.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "security/pki.h"
 
 enum { BYTES_PER_LINE = 48, MARKER_MAX = 64 };
@@ -24,21 +25,19 @@ static enum err append_marker(struct buffer *bundle, const char *word, const cha
 
 static enum err append_line(struct buffer *bundle, struct bytes content)
 {
-    enum err err = base64_encode(content, bundle);
-
-    return err == ERR_OK ? buffer_append(bundle, "\n", 1) : err;
+    TRY(base64_encode(content, bundle));
+    return buffer_append(bundle, "\n", 1);
 }
 
 enum err key_bundle_append(struct buffer *bundle, enum key_bundle_part part, struct bytes content)
 {
-    enum err err = append_marker(bundle, "BEGIN", labels[part]);
-
-    for (size_t at = 0; err == ERR_OK && at < content.size; at += BYTES_PER_LINE) {
+    TRY(append_marker(bundle, "BEGIN", labels[part]));
+    for (size_t at = 0; at < content.size; at += BYTES_PER_LINE) {
         size_t size = content.size - at < BYTES_PER_LINE ? content.size - at : BYTES_PER_LINE;
 
-        err = append_line(bundle, bytes_of(content.base + at, size));
+        TRY(append_line(bundle, bytes_of(content.base + at, size)));
     }
-    return err == ERR_OK ? append_marker(bundle, "END", labels[part]) : err;
+    return append_marker(bundle, "END", labels[part]);
 }
 
 static bool has_label(struct bytes block, const char *label)
@@ -52,15 +51,16 @@ static bool has_label(struct bytes block, const char *label)
 static enum err decode_block(struct bytes block, struct buffer *out_content)
 {
     struct bytes line;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && text_next(&block, '\n', &line)) {
+    while (text_next(&block, '\n', &line)) {
         if (line.size > 0 && line.base[line.size - 1] == '\r') {
             line.size--;
         }
-        err = text_begins(line, "-----") ? ERR_OK : base64_decode(line, out_content);
+        if (!text_begins(line, "-----")) {
+            TRY(base64_decode(line, out_content));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err key_bundle_decode(

@@ -9,6 +9,7 @@
 #include "base/base64.h"
 #include "base/sha256.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 #include "security/pki.h"
@@ -123,15 +124,11 @@ static enum err append_parts(
     const struct bootstrap_token *token, const char *dots, struct bytes last, struct buffer *out)
 {
     char header[HEADER_MAX];
-    enum err err;
 
     snprintf(header, sizeof header, "{\"alg\":\"HS256\",\"kid\":\"%.*s\"}", TEXT_OF(token->id));
-    err = base64_encode_url(bytes_of_string(header), out);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(out, dots, strlen(dots));
-    return err == ERR_OK ? base64_encode_url(last, out) : err;
+    TRY(base64_encode_url(bytes_of_string(header), out));
+    TRY(buffer_append(out, dots, strlen(dots)));
+    return base64_encode_url(last, out);
 }
 
 enum err bootstrap_token_sign(
@@ -139,11 +136,8 @@ enum err bootstrap_token_sign(
 {
     AUTO(buffer_deinit) struct buffer input = {.size_max = CONTENT_MAX};
     uint8_t mac[SHA256_SIZE];
-    enum err err = append_parts(token, ".", content, &input);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(append_parts(token, ".", content, &input));
     if (HMAC(EVP_sha256(), token->secret.base, (int)token->secret.size, input.base, input.size, mac,
             NULL) == NULL) {
         return ERR_NO_MEMORY;

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/ip.h"
+#include "base/try.h"
 #include "security/openssl.h"
 
 static enum err add_name(struct request_names *names, const GENERAL_NAME *name, struct error *error)
@@ -44,11 +45,9 @@ enum err request_names_decode(
     X509_EXTENSIONS *extensions;
     GENERAL_NAMES *names;
     int critical = 0; /* -1: the extension is absent. */
-    enum err err = openssl_request_read(request, "the signing request", &parsed, error);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(openssl_request_read(request, "the signing request", &parsed, error));
     extensions = X509_REQ_get_extensions(parsed);
     names = X509V3_get_d2i(extensions, NID_subject_alt_name, &critical, NULL);
     sk_X509_EXTENSION_pop_free(extensions, X509_EXTENSION_free);

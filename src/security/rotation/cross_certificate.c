@@ -5,6 +5,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "security/openssl.h"
 
 bool cross_certificate_is_allowed(struct bytes bundle)
@@ -62,17 +63,11 @@ enum err cross_certificate_create(const struct pki_authority *old, struct bytes 
     AUTO(openssl_bio_release) BIO *bio = BIO_new(BIO_s_mem());
     char *text = NULL;
     long size;
-    enum err err = openssl_key_read(old->key, "the CA key", &key, error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = openssl_certificate_read(old->certificate, "the old CA", &issuer, error);
-    }
-    if (err == ERR_OK) {
-        err = openssl_certificate_read(next, "the new CA", &cross, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(openssl_key_read(old->key, "the CA key", &key, error));
+    TRY(openssl_certificate_read(old->certificate, "the old CA", &issuer, error));
+    TRY(openssl_certificate_read(next, "the new CA", &cross, error));
     if (bio == NULL || !set_serial(cross, serial) || !set_issuer(cross, issuer) ||
         !limit_validity(cross, issuer) || X509_sign(cross, key, EVP_sha256()) == 0 ||
         PEM_write_bio_X509(bio, cross) != 1) {

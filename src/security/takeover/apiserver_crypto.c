@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/ip.h"
+#include "base/try.h"
 #include "security/openssl.h"
 #include "security/takeover/secretbox.h"
 
@@ -19,7 +20,6 @@ static enum err append_name(const GENERAL_NAME *name, struct buffer *out)
     const ASN1_STRING *value = GENERAL_NAME_get0_value(name, &type);
     char address[IP_TEXT_MAX];
     struct bytes text;
-    enum err err;
 
     if (type != GEN_DNS && type != GEN_IPADD) {
         return ERR_OK;
@@ -35,19 +35,19 @@ static enum err append_name(const GENERAL_NAME *name, struct buffer *out)
         ip_write(&ip, address);
         text = bytes_of_string(address);
     }
-    err = out->size > 0 ? buffer_append(out, ",", 1) : ERR_OK;
-    return err == ERR_OK ? buffer_append(out, text.base, text.size) : err;
+    if (out->size > 0) {
+        TRY(buffer_append(out, ",", 1));
+    }
+    return buffer_append(out, text.base, text.size);
 }
 
 enum err apiserver_crypto_names(struct bytes certificate, struct buffer *out, struct error *error)
 {
     AUTO(openssl_x509_release) X509 *x509 = NULL;
     GENERAL_NAMES *names;
-    enum err err = openssl_certificate_read(certificate, "the API certificate", &x509, error);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(openssl_certificate_read(certificate, "the API certificate", &x509, error));
     names = X509_get_ext_d2i(x509, NID_subject_alt_name, NULL, NULL);
     for (int i = 0; err == ERR_OK && i < sk_GENERAL_NAME_num(names); i++) {
         err = append_name(sk_GENERAL_NAME_value(names, i), out);
@@ -63,12 +63,11 @@ static enum err append_header(
     const struct bytes parts[] = {bytes_of_string("k8s:enc:"),
         bytes_of_string(apiserver_providers[key->provider]), bytes_of_string(":v1:"), key->name,
         bytes_of_string(":"), bytes_of(iv, iv_sizes[key->provider])};
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; err == ERR_OK && i < sizeof parts / sizeof parts[0]; i++) {
-        err = buffer_append(out, parts[i].base, parts[i].size);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        TRY(buffer_append(out, parts[i].base, parts[i].size));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err apiserver_crypto_encrypt(const struct apiserver_key *key,
@@ -83,10 +82,11 @@ enum err apiserver_crypto_encrypt(const struct apiserver_key *key,
     bool is_gcm = key->provider == PROVIDER_AESGCM, is_done;
 
     if (key->provider == PROVIDER_SECRETBOX) {
-        enum err err =
-            key->secret.size == SECRETBOX_KEY_SIZE ? append_header(key, iv, out) : ERR_INVALID;
-
-        return err == ERR_OK ? secretbox_seal(key->secret.base, iv, value, out) : err;
+        if (key->secret.size != SECRETBOX_KEY_SIZE) {
+            return ERR_INVALID;
+        }
+        TRY(append_header(key, iv, out));
+        return secretbox_seal(key->secret.base, iv, value, out);
     }
     (void)snprintf(name, sizeof name, "aes-%zu-%s", key->secret.size * 8, is_gcm ? "gcm" : "cbc");
     cipher = EVP_get_cipherbyname(name);
