@@ -6,6 +6,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "security/adopt/key_bundle.h"
 #include "security/rotation/cross_certificate.h"
@@ -60,25 +61,12 @@ enum err ca_rotation_begin(struct env *env, const struct authority *present, str
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = 2 * DATA_FILE_SIZE_MAX};
     struct tree tree = {.arena = arena};
     struct doc certificate, key, previous;
-    enum err err;
 
     authority_init(&next, present->cluster_id);
-    err = authority_make(env, &next, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = seal_key_derive(buffer_bytes(&present->key), &seal, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = seal_encrypt(seal, bytes_of_string(OBJECT_PATH), buffer_bytes(&next.key), &sealed);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = base64_encode(buffer_bytes(&sealed), &encoded);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(authority_make(env, &next, error));
+    TRY(seal_key_derive(buffer_bytes(&present->key), &seal, error));
+    TRY(seal_encrypt(seal, bytes_of_string(OBJECT_PATH), buffer_bytes(&next.key), &sealed));
+    TRY(base64_encode(buffer_bytes(&sealed), &encoded));
     certificate = tree_copy_text(&tree, buffer_bytes(&next.certificate));
     key = tree_copy_text(&tree, buffer_bytes(&encoded));
     previous = tree_copy_text(&tree, buffer_bytes(&present->certificate));
@@ -100,22 +88,17 @@ enum err ca_rotation_cross_sign(struct env *env, const struct authority *present
     struct pki_authority signer;
     struct doc copy;
     bool is_changed;
-    enum err err = authority_copy(present, &old);
 
+    TRY(authority_copy(present, &old));
     first_step.phase = CA_ROTATION_TRUSTED;
-    if (err == ERR_OK) {
-        err = ca_rotation_apply(&old, &first_step, &is_changed, error);
-    }
-    if (err != ERR_OK || ca_rotation->cross.size > 0 ||
+    TRY(ca_rotation_apply(&old, &first_step, &is_changed, error));
+    if (ca_rotation->cross.size > 0 ||
         !cross_certificate_is_allowed(buffer_bytes(&old.certificate))) {
-        return err;
+        return ERR_OK;
     }
     signer = authority_signer(&old);
     env_random(env, serial, sizeof serial);
-    err = cross_certificate_create(&signer, ca_rotation->certificate, serial, &cross, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cross_certificate_create(&signer, ca_rotation->certificate, serial, &cross, error));
     copy = tree_copy_text(&tree, buffer_bytes(&cross));
     ca_rotation->cross = doc_bytes(&copy);
     return tree.err;
@@ -166,18 +149,16 @@ enum err ca_rotation_encode(
         &tree, &object, Authority.phase, doc_text(ca_rotation_phase_name(ca_rotation->phase)));
     SET_FIELD(&tree, &object, Authority.certificate, doc_string(ca_rotation->certificate));
     SET_FIELD(&tree, &object, Authority.sealedKey, doc_string(ca_rotation->key));
-    return tree.err == ERR_OK ? object_doc_pack(&object, &arena, out_body) : tree.err;
+    TRY(tree.err);
+    return object_doc_pack(&object, &arena, out_body);
 }
 
 enum err ca_rotation_decode(
     struct bytes body, struct arena *arena, struct ca_rotation *out_ca_rotation)
 {
     struct doc object;
-    enum err err = doc_msgpack_decode(body, arena, &object, NULL);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_msgpack_decode(body, arena, &object, NULL));
     *out_ca_rotation = (struct ca_rotation){.phase = CA_ROTATION_PHASES,
         .certificate = GET_TEXT(&object, Authority.certificate),
         .key = GET_TEXT(&object, Authority.sealedKey),
@@ -200,42 +181,34 @@ enum err ca_rotation_decrypt_key(const struct authority *present,
 {
     AUTO(seal_key_destroy) struct seal_key *seal = NULL;
     AUTO(buffer_deinit) struct buffer sealed = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = base64_decode(ca_rotation->key, &sealed);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = seal_key_derive(buffer_bytes(&present->key), &seal, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(base64_decode(ca_rotation->key, &sealed));
+    TRY(seal_key_derive(buffer_bytes(&present->key), &seal, error));
     err = seal_decrypt(seal, bytes_of_string(OBJECT_PATH), buffer_bytes(&sealed), out_key);
-    err = err == ERR_UNAUTHORIZED
-              ? error_set(error, err, "the new CA's key was encrypted by another cluster")
-              : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err == ERR_UNAUTHORIZED
+            ? error_set(error, err, "the new CA's key was encrypted by another cluster")
+            : err);
     return pki_key_match(ca_rotation->certificate, buffer_bytes(out_key), error);
 }
 
 static enum err add_block(struct buffer *out, struct bytes block)
 {
-    enum err err = buffer_append(out, block.base, block.size);
-
-    return err == ERR_OK ? buffer_append(out, "\n", 1) : err;
+    TRY(buffer_append(out, block.base, block.size));
+    return buffer_append(out, "\n", 1);
 }
 
 /* Append all PEM blocks of `text` except `other`. */
 static enum err add_others(struct buffer *out, struct bytes text, struct bytes other)
 {
     struct bytes block;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && pki_next(&text, &block)) {
-        err = bytes_are_equal(block, other) ? ERR_OK : add_block(out, block);
+    while (pki_next(&text, &block)) {
+        if (!bytes_are_equal(block, other)) {
+            TRY(add_block(out, block));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Append the keys that survive a rotation: the first key, from which other secrets are derived, and
@@ -243,12 +216,13 @@ static enum err add_others(struct buffer *out, struct bytes text, struct bytes o
 static enum err add_lasting_keys(struct buffer *out, struct bytes keys)
 {
     struct bytes block;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && pki_next(&keys, &block)) {
-        err = out->size == 0 || key_bundle_is_part(block) ? add_block(out, block) : ERR_OK;
+    while (pki_next(&keys, &block)) {
+        if (out->size == 0 || key_bundle_is_part(block)) {
+            TRY(add_block(out, block));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* A server that has missed the last step of the previous rotation still has the CA that it retired.
@@ -266,35 +240,22 @@ static enum err write_texts(const struct authority *authority,
 {
     struct bytes text = ca_rotation->certificate, certificate = text;
     struct bytes key_text = buffer_bytes(key), own = key_text;
-    enum err err = ERR_OK;
 
     if (!pki_next(&text, &certificate) || !pki_next(&key_text, &own)) {
         return ERR_MALFORMED;
     }
     if (ca_rotation->phase != CA_ROTATION_TRUSTED) {
-        err = add_block(&out->certificate, certificate);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(add_block(&out->certificate, certificate));
     }
     if (ca_rotation->phase != CA_ROTATION_ALONE) {
-        err = add_others(&out->certificate, old_bundle(authority, ca_rotation), certificate);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(add_others(&out->certificate, old_bundle(authority, ca_rotation), certificate));
     }
     if (ca_rotation->phase == CA_ROTATION_TRUSTED) {
-        err = add_block(&out->certificate, certificate);
+        TRY(add_block(&out->certificate, certificate));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = ca_rotation->phase == CA_ROTATION_ALONE
-              ? add_lasting_keys(&out->key, buffer_bytes(&authority->key))
-              : add_others(&out->key, buffer_bytes(&authority->key), own);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(ca_rotation->phase == CA_ROTATION_ALONE
+            ? add_lasting_keys(&out->key, buffer_bytes(&authority->key))
+            : add_others(&out->key, buffer_bytes(&authority->key), own));
     return add_block(&out->key, own);
 }
 
@@ -311,9 +272,7 @@ enum err ca_rotation_apply(struct authority *authority, const struct ca_rotation
         err = write_texts(authority, ca_rotation, &key, &next);
     }
     *out_is_changed = false;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (!bytes_are_equal(buffer_bytes(&next.certificate), buffer_bytes(&authority->certificate)) ||
         !bytes_are_equal(buffer_bytes(&next.key), buffer_bytes(&authority->key))) {
         struct authority former = *authority;

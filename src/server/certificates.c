@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "server/ca_rotation.h"
 #include "server/data_dir.h"
 #include "server/rotation/rotation_view.h"
@@ -101,15 +102,8 @@ static bool is_usable(const struct certificates_options *options, const struct p
 static enum err read_matching_key(
     const struct certificates_options *options, struct pair *pair, struct error *error)
 {
-    enum err err = data_dir_read(options->env, options->dir, pair->key_file, &pair->key, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pki_identity_read(buffer_bytes(&pair->certificate), &pair->identity, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read(options->env, options->dir, pair->key_file, &pair->key, error));
+    TRY(pki_identity_read(buffer_bytes(&pair->certificate), &pair->identity, error));
     return pki_key_match(buffer_bytes(&pair->certificate), buffer_bytes(&pair->key), error);
 }
 
@@ -137,23 +131,21 @@ static enum err read_pair(const struct certificates_options *options, struct pai
 enum err certificates_make_server(const struct certificates_options *options, struct error *error)
 {
     AUTO(pair_deinit) struct pair pair = {0};
-    enum err err;
 
     pair_init(&pair, DATA_FILE_SERVER_CERTIFICATE, DATA_FILE_SERVER_KEY);
-    err = authority_issue_server(options->env, options->authority, options->server_id,
-        options->address, &pair.certificate, &pair.key, error);
-    return err == ERR_OK ? save_pair(options->env, options->dir, &pair, error) : err;
+    TRY(authority_issue_server(options->env, options->authority, options->server_id,
+        options->address, &pair.certificate, &pair.key, error));
+    return save_pair(options->env, options->dir, &pair, error);
 }
 
 enum err certificates_make_admin(
     struct env *env, const char *dir, const struct authority *authority, struct error *error)
 {
     AUTO(pair_deinit) struct pair pair = {0};
-    enum err err;
 
     pair_init(&pair, DATA_FILE_ADMIN_CERTIFICATE, DATA_FILE_ADMIN_KEY);
-    err = authority_issue_admin(env, authority, "admin", &pair.certificate, &pair.key, error);
-    return err == ERR_OK ? save_pair(env, dir, &pair, error) : err;
+    TRY(authority_issue_admin(env, authority, "admin", &pair.certificate, &pair.key, error));
+    return save_pair(env, dir, &pair, error);
 }
 
 /* -- Renewal ----------------------------------------------------------------------------------- */
@@ -194,14 +186,9 @@ static enum err make_own(struct update *update, struct pair *pair, struct error 
 
     buffer_clear(&pair->certificate);
     buffer_clear(&pair->key);
-    err = authority_issue_server(options->env, options->authority, options->server_id,
-        options->address, &pair->certificate, &pair->key, error);
-    if (err == ERR_OK) {
-        err = pki_identity_read(buffer_bytes(&pair->certificate), &pair->identity, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(authority_issue_server(options->env, options->authority, options->server_id,
+        options->address, &pair->certificate, &pair->key, error));
+    TRY(pki_identity_read(buffer_bytes(&pair->certificate), &pair->identity, error));
     err = save_pair(options->env, options->dir, pair, &failure);
     if (err == ERR_NO_SPACE) {
         trace(TRACE_WARNING, "server", "the new certificate is not saved yet: %s", failure.text);
@@ -260,17 +247,18 @@ static enum err save_former(
     enum err err =
         data_dir_read(options->env, options->dir, DATA_FILE_FORMER_AUTHORITIES, &text, error);
 
-    err = err == ERR_NOT_FOUND ? ERR_OK : err;
-    while (err == ERR_OK && pki_next(&former, &block)) {
+    if (err != ERR_NOT_FOUND) {
+        TRY(err);
+    }
+    while (pki_next(&former, &block)) {
         if (text.size > 0 && memmem(text.base, text.size, block.base, block.size) != NULL) {
             continue;
         }
-        err = buffer_append(&text, block.base, block.size);
-        err = err == ERR_OK ? buffer_append(&text, "\n", 1) : err;
+        TRY(buffer_append(&text, block.base, block.size));
+        TRY(buffer_append(&text, "\n", 1));
     }
-    return err == ERR_OK ? data_dir_write(options->env, options->dir, DATA_FILE_FORMER_AUTHORITIES,
-                               buffer_bytes(&text), error)
-                         : err;
+    return data_dir_write(
+        options->env, options->dir, DATA_FILE_FORMER_AUTHORITIES, buffer_bytes(&text), error);
 }
 
 /* Apply a rotation step. The files are written first; if that fails, the in-memory CA is unchanged
@@ -282,23 +270,15 @@ static enum err apply_rotation(
     AUTO(authority_deinit) struct authority other = {0};
     bool is_changed = false;
     struct authority next;
-    enum err err;
 
     authority_init(&other, options->authority->cluster_id);
-    err = authority_copy(options->authority, &other);
-    if (err == ERR_OK) {
-        err = ca_rotation_apply(&other, ca_rotation, &is_changed, error);
+    TRY(authority_copy(options->authority, &other));
+    TRY(ca_rotation_apply(&other, ca_rotation, &is_changed, error));
+    if (!is_changed) {
+        return ERR_OK;
     }
-    if (err != ERR_OK || !is_changed) {
-        return err;
-    }
-    err = save_former(options, buffer_bytes(&options->authority->certificate), error);
-    if (err == ERR_OK) {
-        err = authority_save(options->env, options->dir, &other, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(save_former(options, buffer_bytes(&options->authority->certificate), error));
+    TRY(authority_save(options->env, options->dir, &other, error));
     next = other;
     other = *options->authority;
     *options->authority = next;

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/client.h"
 #include "log/hello.h"
 #include "server/join_record.h"
@@ -160,15 +161,8 @@ static enum err check_level(const struct level_keeper *keeper)
 static enum err start(struct level_keeper *keeper, struct env *env, struct replica *replica,
     const struct state_machine *machine)
 {
-    enum err err = record_writer_init(&keeper->writer, env, replica, machine);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_level(keeper);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(record_writer_init(&keeper->writer, env, replica, machine));
+    TRY(check_level(keeper));
     return env_timer_create(env, on_timer_expired, keeper, &keeper->timer);
 }
 
@@ -273,11 +267,9 @@ enum err level_keeper_bootstrap(struct env *env, struct store *store, struct sto
     AUTO(buffer_deinit) struct buffer header = {.size_max = ENTRY_HEADER_MAX};
     AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
     struct entry command;
-    enum err err = encode_body(env, server_id, config, &body);
 
-    if (err == ERR_OK) {
-        err = encode_header(env, &body, count_operations(config), &header);
-    }
+    TRY(encode_body(env, server_id, config, &body));
+    TRY(encode_header(env, &body, count_operations(config), &header));
     command = (struct entry){.header = buffer_bytes(&header), .body = buffer_bytes(&body)};
-    return err == ERR_OK ? replica_bootstrap(store, start, server_id, address, &command) : err;
+    return replica_bootstrap(store, start, server_id, address, &command);
 }

@@ -41,7 +41,9 @@ struct path {
 
 static void add(struct path *path, const char *text)
 {
-    path->err = path->err == ERR_OK ? buffer_append(path->text, text, strlen(text)) : path->err;
+    if (path->err == ERR_OK) {
+        path->err = buffer_append(path->text, text, strlen(text));
+    }
 }
 
 static void add_segment(struct path *path, struct bytes text)
@@ -51,7 +53,9 @@ static void add_segment(struct path *path, struct bytes text)
         path->err = ERR_INVALID;
     }
     add(path, "/");
-    path->err = path->err == ERR_OK ? url_escape(text, path->text) : path->err;
+    if (path->err == ERR_OK) {
+        path->err = url_escape(text, path->text);
+    }
 }
 
 /* Append a selector as a query parameter, unless it selects everything. */
@@ -70,7 +74,9 @@ static void add_selector(struct path *path, const char *name, const struct label
     path->has_query = true;
     add(path, name);
     add(path, "=");
-    path->err = path->err == ERR_OK ? url_escape(buffer_bytes(&text), path->text) : path->err;
+    if (path->err == ERR_OK) {
+        path->err = url_escape(buffer_bytes(&text), path->text);
+    }
 }
 
 /* Append "/namespaces/NAMESPACE/RESOURCE.GROUP/NAME", or "/namespaces/NAMESPACE/metrics" for any

@@ -134,7 +134,9 @@ static void publish(struct scrape *scrape, bool is_new)
     (void)snprintf(target, sizeof target, is_new ? MEASUREMENTS : MEASUREMENTS "/%s", scrape->name);
     tree_init(&tree, &scrape->arena);
     tree.err = encode_values(scrape, &encoded);
-    tree.err = tree.err == ERR_OK ? base64_encode(buffer_bytes(&encoded), &text) : tree.err;
+    if (tree.err == ERR_OK) {
+        tree.err = base64_encode(buffer_bytes(&encoded), &text);
+    }
     SET_FIELD(
         &tree, &status, MeasurementStatus.figures, tree_copy_text(&tree, buffer_bytes(&text)));
     SET_FIELD(&tree, &measurement, Measurement.status, status);

@@ -8,6 +8,7 @@
 #include "base/doc_msgpack.h"
 #include "base/env_address.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "server/authority.h"
 #include "server/join_record.h"
@@ -151,19 +152,10 @@ enum err node_claim_judge(const struct node_claim *claim, const struct view *vie
     char host[ENV_HOST_MAX], source[ENV_HOST_MAX];
     struct in6_addr ip;
     struct bytes neighbour;
-    enum err err = check_name(claim, view, status, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = split(claim->address, host, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = split(claim->source, source, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_name(claim, view, status, error));
+    TRY(split(claim->address, host, error));
+    TRY(split(claim->source, source, error));
     if (!read_ip(host, &ip)) {
         return error_set(error, ERR_INVALID, "%s: a node address must be an IP address", host);
     }

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "history/replay/entries/marker.h"
 #include "log/client.h"
 #include "schema/field/field.h"
@@ -19,14 +20,13 @@ enum err record_writer_init(struct record_writer *writer, struct env *env, struc
 {
     struct actor actor = {
         .user = bytes_of_string(MARKER_SERVER), .method = bytes_of_string("server")};
-    enum err err;
 
     *writer = (struct record_writer){.env = env, .replica = replica, .machine = machine};
     buffer_init(&writer->actor, ENTRY_HEADER_MAX);
     buffer_init(&writer->causes, ENTRY_HEADER_MAX);
     buffer_init(&writer->body, BODY_MAX);
-    err = actor_encode(&actor, &writer->actor);
-    return err == ERR_OK ? causes_encode(&(struct causes){0}, &writer->causes) : err;
+    TRY(actor_encode(&actor, &writer->actor));
+    return causes_encode(&(struct causes){0}, &writer->causes);
 }
 
 void record_writer_deinit(struct record_writer *writer)

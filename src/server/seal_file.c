@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "security/pki.h"
 #include "server/data_dir.h"
 
@@ -50,15 +51,16 @@ static enum err read_line(struct bytes line, struct seal_keys *keys)
         err = seal_key_create(id, secret, &key);
     }
     explicit_bzero(secret, sizeof secret);
-    return err == ERR_OK ? seal_keys_add(keys, key) : err;
+    TRY(err);
+    return seal_keys_add(keys, key);
 }
 
 static enum err add_root(struct bytes authority, struct seal_keys *keys, struct error *error)
 {
     struct seal_key *root = NULL;
-    enum err err = seal_key_derive(authority, &root, error);
 
-    return err == ERR_OK ? seal_keys_add(keys, root) : err;
+    TRY(seal_key_derive(authority, &root, error));
+    return seal_keys_add(keys, root);
 }
 
 enum err seal_file_decode(struct bytes text, struct seal_keys *keys, struct error *error)
@@ -90,14 +92,10 @@ static enum err load(struct env *env, const char *dir, struct seal_keys *keys,
 {
     AUTO(pki_secret_deinit) struct buffer authority = {.size_max = DATA_FILE_SIZE_MAX};
     struct error missing = {0};
-    enum err err = data_dir_read(env, dir, DATA_FILE_AUTHORITY_KEY, &authority, error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = add_root(buffer_bytes(&authority), keys, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read(env, dir, DATA_FILE_AUTHORITY_KEY, &authority, error));
+    TRY(add_root(buffer_bytes(&authority), keys, error));
     err = data_dir_read(env, dir, DATA_FILE_SEAL_KEYS, out_text, &missing);
     if (err != ERR_OK) {
         return err == ERR_NOT_FOUND ? ERR_OK : error_set(error, err, "%s", missing.text);
@@ -143,12 +141,10 @@ enum err seal_file_load_and_update(
     struct env *env, const char *dir, struct seal_keys *keys, struct error *error)
 {
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = load(env, dir, keys, &text, error);
+    enum err err;
     size_t size;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(load(env, dir, keys, &text, error));
     size = text.size;
     err = seal_file_encode(keys->keys[0], &text);
     if (err == ERR_OK && !merge_last_line(&text, size, dir)) {

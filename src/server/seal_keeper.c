@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/client.h"
 #include "log/entry.h"
 #include "server/seal_file.h"
@@ -89,10 +90,7 @@ static enum err propose(struct seal_keeper *keeper, struct writing *writing)
         return ERR_OK;
     }
     buffer_clear(&keeper->body);
-    err = writing_encode(writing, &keeper->body);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(writing_encode(writing, &keeper->body));
     keeper->proposal = (struct proposal){.kind = COMMAND_OBJECTS,
         .actor = buffer_bytes(&keeper->actor),
         .causes = buffer_bytes(&keeper->causes),
@@ -149,12 +147,12 @@ static enum err reconcile_keys(struct seal_keeper *keeper, struct writing *writi
     struct object_key_range range = seal_keys_range();
     struct view_list list;
     struct object *object;
-    enum err err = view_list_init(&list, view, &range, bytes_of(NULL, 0), 0);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        err = reconcile_key(keeper, writing, object);
+    TRY(view_list_init(&list, view, &range, bytes_of(NULL, 0), 0));
+    while ((object = view_list_next(&list)) != NULL) {
+        TRY(reconcile_key(keeper, writing, object));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Without kube-system, the API was never bootstrapped, so there are no Secrets. */
@@ -185,9 +183,9 @@ static enum err drop_keys(struct seal_keeper *keeper, struct writing *writing)
     struct object_key_range range = seal_keys_range();
     struct view_list list;
     struct object *object;
-    enum err err = view_list_init(&list, writing->source.view, &range, bytes_of(NULL, 0), 0);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(view_list_init(&list, writing->source.view, &range, bytes_of(NULL, 0), 0));
+    while ((object = view_list_next(&list)) != NULL) {
         struct operation operation = {.kind = OPERATION_DELETE,
             .uid = object_uid(object),
             .is_expecting = true,
@@ -196,10 +194,10 @@ static enum err drop_keys(struct seal_keeper *keeper, struct writing *writing)
         if (object_key_decode(object_key_encoded(object), &operation.key) == ERR_OK &&
             seal_keys_decode(operation.key.name, object_body(object), &record) == ERR_OK &&
             record.count > 0 && memcmp(record.id, keeper->newest, SEAL_ID_SIZE) != 0) {
-            err = writing_add(writing, &operation);
+            TRY(writing_add(writing, &operation));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Objects ----------------------------------------------------------------------------------- */
@@ -260,10 +258,8 @@ static const struct object *next_object(const struct seal_keeper *keeper, const 
 static enum err walk(struct seal_keeper *keeper, struct writing *writing)
 {
     const struct view *view = writing->source.view;
-    enum err err = ERR_OK;
 
-    for (size_t size = 0; err == ERR_OK && size < PART_SIZE && writing->count < PART_WRITES;
-         size += OBJECT_SIZE) {
+    for (size_t size = 0; size < PART_SIZE && writing->count < PART_WRITES; size += OBJECT_SIZE) {
         const struct object *object = next_object(keeper, view);
         const struct schema_kind *kind;
         struct object_key_range range;
@@ -282,12 +278,12 @@ static enum err walk(struct seal_keeper *keeper, struct writing *writing)
         if (kind != NULL &&
             (secret_has(kind) || (secret_is_optional(kind) && keeper->config_revision != 0))) {
             size += object_body(object).size;
-            err = reencrypt(keeper, writing, kind, &key, object);
+            TRY(reencrypt(keeper, writing, kind, &key, object));
         } else {
             keeper->after = range.end;
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Scheduling -------------------------------------------------------------------------------- */
@@ -344,15 +340,14 @@ static enum err reconcile(struct seal_keeper *keeper, const struct view *view, s
     uint64_t config_revision = config != NULL ? object_revision(config) : 0;
     const struct seal_key *newest = NULL;
     struct writing writing;
-    enum err err;
 
     begin_writing(keeper, view, NULL, arena, &writing);
-    err = reconcile_keys(keeper, &writing);
-    if (err == ERR_OK && writing.count == 0) {
-        err = find_newest(keeper, &writing, &newest);
+    TRY(reconcile_keys(keeper, &writing));
+    if (writing.count == 0) {
+        TRY(find_newest(keeper, &writing, &newest));
     }
-    if (err != ERR_OK || newest == NULL) {
-        return err == ERR_OK ? propose(keeper, &writing) : err;
+    if (newest == NULL) {
+        return propose(keeper, &writing);
     }
     if (note_newest(keeper, newest, now_ms) || (!keeper->is_walking && now_ms >= keeper->walk_ms) ||
         config_revision != keeper->config_revision) {
@@ -363,15 +358,9 @@ static enum err reconcile(struct seal_keeper *keeper, const struct view *view, s
         return ERR_OK;
     }
     begin_writing(keeper, view, newest, arena, &writing);
-    err = walk(keeper, &writing);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(walk(keeper, &writing));
     if (!keeper->is_walking) {
-        err = end_walk(keeper, &writing);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(end_walk(keeper, &writing));
     }
     return propose(keeper, &writing);
 }
@@ -407,19 +396,12 @@ static enum err init(struct seal_keeper *keeper)
 {
     struct actor actor = {
         .user = bytes_of_string("system:reckon"), .method = bytes_of_string("server")};
-    enum err err;
 
     buffer_init(&keeper->actor, ENTRY_HEADER_MAX);
     buffer_init(&keeper->causes, ENTRY_HEADER_MAX);
     buffer_init(&keeper->body, ENTRY_BODY_MAX);
-    err = actor_encode(&actor, &keeper->actor);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = causes_encode(&(struct causes){0}, &keeper->causes);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(actor_encode(&actor, &keeper->actor));
+    TRY(causes_encode(&(struct causes){0}, &keeper->causes));
     return env_timer_create(keeper->env, on_timer_expired, keeper, &keeper->timer);
 }
 

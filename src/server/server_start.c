@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/env_address.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/archive_lmdb.h"
 #include "log/members.h"
 #include "server/adopt/adopted_keys.h"
@@ -74,23 +75,15 @@ static bool is_log_empty(const struct server *server)
 static enum err start_member(struct server *server, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer config = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = cluster_traces_end(server->env, server->options.dir, error);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cluster_traces_end(server->env, server->options.dir, error));
     authority_init(&server->authority, server->identity.cluster_id);
     server->authority.life_ms = server->options.certificate_ms;
     if (server->identity.server_id == FIRST_SERVER_ID && is_log_empty(server)) {
-        err = cluster_traces_check_unused(server->env, server->options.dir, error);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = config_keeper_encode_initial(
-            &server->options.cluster, server->options.service_cidr, &config, error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(cluster_traces_check_unused(server->env, server->options.dir, error));
+        TRY(config_keeper_encode_initial(
+            &server->options.cluster, server->options.service_cidr, &config, error));
         err = level_keeper_bootstrap(server->env, server->store, &server->start, FIRST_SERVER_ID,
             server->address, buffer_bytes(&config));
     }
@@ -104,25 +97,16 @@ static enum err start_member(struct server *server, struct error *error)
 static enum err complete_join(
     struct server *server, const struct join_reply *reply, struct bytes key, struct error *error)
 {
-    enum err err = cluster_traces_begin(server->env, server->options.dir, error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = joining_save(server->env, server->options.dir, reply, key, error);
-    }
-    if (err == ERR_OK) {
-        err = joining_save_former(server->joining, server->env, server->options.dir, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cluster_traces_begin(server->env, server->options.dir, error));
+    TRY(joining_save(server->env, server->options.dir, reply, key, error));
+    TRY(joining_save_former(server->joining, server->env, server->options.dir, error));
     server->identity.server_id = reply->server_id;
     memcpy(server->identity.cluster_id, reply->cluster_id, sizeof server->identity.cluster_id);
     address_book_read(&server->saved, reply->addresses, 1);
     snprintf(server->saved.list[0], ENV_ADDRESS_MAX, "%s", server->address);
-    err = address_book_save(&server->saved, server->env, server->options.dir, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(address_book_save(&server->saved, server->env, server->options.dir, error));
     err = store_set_identity(server->store, &server->identity);
     if (err != ERR_OK) {
         return error_set(error, err, "%s: cannot store the server's identity: %s",
@@ -207,19 +191,17 @@ static enum err bind_address(struct server *server, struct error *error)
         return error_set(error, err,
             "%s (if this machine's address has changed, see reckon recover --help)", cause.text);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     snprintf(server->address, sizeof server->address, "%s",
         server->options.advertise != NULL ? server->options.advertise
                                           : porter_address(server->porter));
-    err = env_address_split(server->address, host, &port, error);
-    if (err == ERR_OK && (is_wildcard(host) || port == 0)) {
-        err = error_set(error, ERR_INVALID,
+    TRY(env_address_split(server->address, host, &port, error));
+    if (is_wildcard(host) || port == 0) {
+        return error_set(error, ERR_INVALID,
             "%s is not an address that other hosts can reach: specify one with --advertise",
             server->address);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err open_store(struct server *server, struct error *error)
@@ -233,15 +215,10 @@ static enum err open_store(struct server *server, struct error *error)
         .clock = &server->clock.record,
         .is_replayable = true,
         .rebuilds = true};
-    enum err err = data_dir_make(server->env, server->options.dir, error);
 
-    if (err == ERR_OK) {
-        time_guard_init(&server->clock, server->env, server->options.dir, server->options.audit);
-        err = store_open(server->env, &options, &server->store, &server->start, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_make(server->env, server->options.dir, error));
+    time_guard_init(&server->clock, server->env, server->options.dir, server->options.audit);
+    TRY(store_open(server->env, &options, &server->store, &server->start, error));
     if (server->options.audit != NULL) {
         store_hold(server->store, 1); /* Suspend retention until the audit cursors are known. */
     }
@@ -273,18 +250,12 @@ static enum err check_restart(const struct server *server, struct error *error)
 
 enum err server_begin(struct server *server, struct error *error)
 {
-    enum err err = open_store(server, error);
-
-    if (err == ERR_OK) {
-        err = bind_address(server, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_store(server, error));
+    TRY(bind_address(server, error));
     if (server->start.has_identity) {
         server->identity = server->start.identity;
-        err = check_restart(server, error);
-        return err == ERR_OK ? start_member(server, error) : err;
+        TRY(check_restart(server, error));
+        return start_member(server, error);
     }
     if (!is_log_empty(server)) {
         return error_set(error, ERR_CORRUPT,
@@ -292,15 +263,12 @@ enum err server_begin(struct server *server, struct error *error)
             "data directory away and rejoin the cluster as a new server, or restore a backup",
             server->options.dir);
     }
-    err = cluster_traces_check(server->env, server->options.dir, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cluster_traces_check(server->env, server->options.dir, error));
     if (server->options.token != NULL) {
         server->phase = JOINING;
         return joining_create(server->env, server->options.token, server->address, NULL, on_joined,
             server, &server->joining, error);
     }
-    err = create_cluster(server, error);
-    return err == ERR_OK ? start_member(server, error) : err;
+    TRY(create_cluster(server, error));
+    return start_member(server, error);
 }

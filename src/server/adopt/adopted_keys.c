@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "security/adopt/key_bundle.h"
 #include "security/jwt.h"
 #include "server/config/key_file.h"
@@ -17,12 +18,12 @@ struct source {
 
 static enum err append_block(struct buffer *out, struct bytes block)
 {
-    enum err err = ERR_OK;
-
-    for (size_t i = 0; err == ERR_OK && i < block.size; i++) {
-        err = block.base[i] == '\r' ? ERR_OK : buffer_append(out, block.base + i, 1);
+    for (size_t i = 0; i < block.size; i++) {
+        if (block.base[i] != '\r') {
+            TRY(buffer_append(out, block.base + i, 1));
+        }
     }
-    return err == ERR_OK ? buffer_append(out, "\n", 1) : err;
+    return buffer_append(out, "\n", 1);
 }
 
 /* Append the PEM blocks whose label ends in `label_end`. A private key in a certificate file is
@@ -34,14 +35,11 @@ static enum err read_blocks(const struct source *source, const char *name, const
     char path[PATH_MAX], marker[PKI_NAME_MAX];
     size_t size = out->size;
     struct bytes rest, block;
-    enum err err;
+    enum err err = ERR_OK;
 
     snprintf(path, sizeof path, "%s/%s", source->dir, name);
     snprintf(marker, sizeof marker, "%s-----", label_end);
-    err = key_file_read(source->env, path, &text, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(key_file_read(source->env, path, &text, error));
     for (rest = buffer_bytes(&text); rest.size > 0 && pki_next(&rest, &block);) {
         if (memmem(block.base, block.size, marker, strlen(marker)) != NULL &&
             (err = append_block(out, block)) != ERR_OK) {
@@ -80,15 +78,9 @@ static enum err check_ca(struct env *env, const struct authority *ca, struct err
     AUTO(buffer_deinit) struct buffer certificate = {.size_max = PKI_PEM_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer key = {.size_max = PKI_PEM_SIZE_MAX};
     struct bytes trusted = buffer_bytes(&ca->certificate);
-    enum err err = pki_certificate_verify(trusted, authority_signing(ca), env_wall_ms(env), error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = authority_issue_admin(env, ca, "admin", &certificate, &key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pki_certificate_verify(trusted, authority_signing(ca), env_wall_ms(env), error));
+    TRY(authority_issue_admin(env, ca, "admin", &certificate, &key, error));
     return pki_certificate_verify(trusted, buffer_bytes(&certificate), env_wall_ms(env), error);
 }
 
@@ -102,15 +94,9 @@ static enum err read_ca(
     enum err err;
 
     snprintf(name, sizeof name, "%s.crt", stem);
-    err = read_blocks(source, name, "CERTIFICATE", &certificates, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_blocks(source, name, "CERTIFICATE", &certificates, error));
     snprintf(name, sizeof name, "%s.key", stem);
-    err = read_blocks(source, name, "PRIVATE KEY", &ca->key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_blocks(source, name, "PRIVATE KEY", &ca->key, error));
     err = order_certificates(buffer_bytes(&certificates),
         bytes_of(ca->key.base + key_offset, ca->key.size - key_offset), &ca->certificate, error);
     if (err == ERR_OK) {
@@ -152,12 +138,9 @@ static enum err add_account_keys(
     if (!has_public && !has_file(source, "sa.key")) {
         return ERR_OK;
     }
-    err = read_blocks(source, "sa.key", "PRIVATE KEY", &keys, error);
-    if (err == ERR_OK && has_public) {
-        err = read_blocks(source, "sa.pub", "KEY", &keys, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(read_blocks(source, "sa.key", "PRIVATE KEY", &keys, error));
+    if (has_public) {
+        TRY(read_blocks(source, "sa.pub", "KEY", &keys, error));
     }
     err = jwt_key_adopt(buffer_bytes(&keys), &loaded, error);
     if (err != ERR_OK) {
@@ -171,37 +154,24 @@ static enum err add_front_proxy(
     const struct source *source, struct authority *authority, struct error *error)
 {
     AUTO(authority_deinit) struct authority ca = {0};
-    enum err err;
 
     if (!has_file(source, "front-proxy-ca.crt") && !has_file(source, "front-proxy-ca.key")) {
         return ERR_OK;
     }
     authority_init(&ca, authority->cluster_id);
-    err = read_ca(source, "front-proxy-ca", &ca, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = add_part(authority, KEY_BUNDLE_FRONT_PROXY_CA, &ca.certificate, error);
-    return err == ERR_OK ? add_part(authority, KEY_BUNDLE_FRONT_PROXY_KEY, &ca.key, error) : err;
+    TRY(read_ca(source, "front-proxy-ca", &ca, error));
+    TRY(add_part(authority, KEY_BUNDLE_FRONT_PROXY_CA, &ca.certificate, error));
+    return add_part(authority, KEY_BUNDLE_FRONT_PROXY_KEY, &ca.key, error);
 }
 
 enum err adopted_keys_load(
     struct env *env, const char *pki_dir, struct authority *authority, struct error *error)
 {
     const struct source source = {.env = env, .dir = pki_dir};
-    enum err err = pki_key_create(&authority->key, error); /* The first key is the root key. */
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_ca(&source, "ca", authority, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = add_part(authority, KEY_BUNDLE_CA, &authority->certificate, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = add_account_keys(&source, authority, error);
-    return err == ERR_OK ? add_front_proxy(&source, authority, error) : err;
+    TRY(pki_key_create(&authority->key, error)); /* The first key is the root key. */
+    TRY(read_ca(&source, "ca", authority, error));
+    TRY(add_part(authority, KEY_BUNDLE_CA, &authority->certificate, error));
+    TRY(add_account_keys(&source, authority, error));
+    return add_front_proxy(&source, authority, error);
 }

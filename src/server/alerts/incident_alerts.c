@@ -6,6 +6,7 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/history/history_field.h"
 #include "schema/tree.h"
@@ -238,9 +239,7 @@ enum err incident_alerts_encode(
     FOR_EACH (item, &alerts->items) {
         struct doc alert = tree_shallow(&tree, item);
 
-        if (tree.err != ERR_OK) {
-            return tree.err;
-        }
+        TRY(tree.err);
         if (is_firing(&alert)) {
             tree_set(&tree, &alert, "endsAt", doc_text(expiry));
         }
@@ -248,7 +247,8 @@ enum err incident_alerts_encode(
         (void)doc_object_remove(&alert, bytes_of_string("fingerprint"));
         tree_append(&tree, &body, alert);
     }
-    return tree.err == ERR_OK ? doc_json_encode(&body, DOC_JSON_COMPACT, out) : tree.err;
+    TRY(tree.err);
+    return doc_json_encode(&body, DOC_JSON_COMPACT, out);
 }
 
 /* The labels or annotations that all alerts share. */
@@ -291,7 +291,8 @@ enum err incident_alerts_encode_notification(
     tree_set(&tree, &body, "externalURL", doc_text(""));
     tree_set(&tree, &body, "truncatedAlerts", doc_int(0));
     tree_set(&tree, &body, "alerts", alerts->items);
-    return tree.err == ERR_OK ? doc_json_encode(&body, DOC_JSON_COMPACT, out) : tree.err;
+    TRY(tree.err);
+    return doc_json_encode(&body, DOC_JSON_COMPACT, out);
 }
 
 void incident_alerts_confirm(struct incident_alerts *alerts)

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 #define STAMP_PATTERN "0000-00-00T00-00-00.000"
 #define PRUNE_MS (3600 * 1000)
@@ -173,11 +174,9 @@ static enum err append_or_rotate(
     AUTO(env_file_close) struct env_file *handle = NULL;
     const char *path = file->options.path;
     uint64_t used = 0;
-    enum err err = env_file_open(file->env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &handle, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_file_open(file->env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &handle, error));
     err = env_file_size(handle, &used);
     if (err == ERR_OK && used == 0) {
         err = env_dir_sync(file->env, file->dir);

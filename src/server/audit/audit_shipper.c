@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "history/audit/audit_reader.h"
 #include "server/audit/audit_cursor.h"
 #include "server/data_dir.h"
@@ -170,13 +171,10 @@ static enum err read_batch(struct past_job *job, const struct past_log *log)
     if (err != ERR_GONE) {
         return err;
     }
-    err = log->ops->get_floor(log->archive, &floor);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(log->ops->get_floor(log->archive, &floor));
     shipper->outcome.floor = floor.index;
-    err = replay_find_base(log, &shipper->outcome.base);
-    return err == ERR_OK ? ERR_GONE : err;
+    TRY(replay_find_base(log, &shipper->outcome.base));
+    return ERR_GONE;
 }
 
 /* Whether missing entries may still arrive. After installing a Raft snapshot, a server fetches the
@@ -500,16 +498,8 @@ static enum err find_start(struct audit_shipper *shipper, struct error *error)
 static enum err start(
     struct audit_shipper *shipper, const struct audit_shipper_options *options, struct error *error)
 {
-    enum err err =
-        record_writer_init(&shipper->writer, options->env, options->replica, options->machine);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_worker_create(options->env, "audit", &shipper->worker);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(record_writer_init(&shipper->writer, options->env, options->replica, options->machine));
+    TRY(env_worker_create(options->env, "audit", &shipper->worker));
     return find_start(shipper, error);
 }
 

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "history/audit/audit_event.h"
 #include "server/remote/json_poster.h"
 
@@ -26,16 +27,14 @@ struct audit_webhook {
 
 static enum err write_list(struct bytes lines, struct buffer *body)
 {
-    enum err err = buffer_append(body, LIST_HEAD, sizeof LIST_HEAD - 1);
     struct bytes line;
 
-    while (err == ERR_OK && text_next(&lines, '\n', &line)) {
-        err = buffer_append(body, line.base, line.size);
-        if (err == ERR_OK) {
-            err = lines.size > 0 ? buffer_append(body, ",", 1) : buffer_append(body, "]}", 2);
-        }
+    TRY(buffer_append(body, LIST_HEAD, sizeof LIST_HEAD - 1));
+    while (text_next(&lines, '\n', &line)) {
+        TRY(buffer_append(body, line.base, line.size));
+        TRY(lines.size > 0 ? buffer_append(body, ",", 1) : buffer_append(body, "]}", 2));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Returns ERR_TOO_BIG for HTTP status 413, and ERR_INVALID for 400 or 422. */
@@ -87,18 +86,15 @@ static enum err post_truncated(
     struct audit_webhook *webhook, struct bytes line, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer truncated = {.size_max = AUDIT_EVENT_OUTPUT_MAX};
-    enum err err;
 
     if (audit_event_truncate(line, &truncated) != ERR_OK) {
         return ERR_TOO_BIG;
     }
-    err = post(webhook, buffer_bytes(&truncated), error);
-    if (err == ERR_OK) {
-        trace(TRACE_WARNING, "audit",
-            "the webhook refused an event of %zu bytes as too large: sent it without its objects",
-            line.size);
-    }
-    return err;
+    TRY(post(webhook, buffer_bytes(&truncated), error));
+    trace(TRACE_WARNING, "audit",
+        "the webhook refused an event of %zu bytes as too large: sent it without its objects",
+        line.size);
+    return ERR_OK;
 }
 
 /* Send a placeholder for a rejected event. If that is rejected too, the sink itself is at fault and
@@ -107,17 +103,14 @@ static enum err post_substitute(
     struct audit_webhook *webhook, struct bytes line, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer substitute = {.size_max = AUDIT_EVENT_OUTPUT_MAX};
-    enum err err;
 
     if (audit_event_substitute(line, &substitute) != ERR_OK) {
         return ERR_INVALID;
     }
-    err = post(webhook, buffer_bytes(&substitute), error);
-    if (err == ERR_OK) {
-        trace(TRACE_WARNING, "audit", "the webhook refused an event as invalid: sent %.*s instead",
-            (int)substitute.size - 1, (const char *)substitute.base);
-    }
-    return err;
+    TRY(post(webhook, buffer_bytes(&substitute), error));
+    trace(TRACE_WARNING, "audit", "the webhook refused an event as invalid: sent %.*s instead",
+        (int)substitute.size - 1, (const char *)substitute.base);
+    return ERR_OK;
 }
 
 static enum err post_some(
@@ -147,11 +140,9 @@ static enum err send_lines(struct audit_sink *sink, struct bytes lines, const st
     size_t *out_size, struct error *error)
 {
     struct audit_webhook *webhook = LIST_ITEM(sink, struct audit_webhook, sink);
-    enum err err = json_poster_refresh(&webhook->poster, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(json_poster_refresh(&webhook->poster, error));
     if (webhook->loaded_ms != webhook->poster.loaded_ms) {
         webhook->loaded_ms = webhook->poster.loaded_ms;
         webhook->size_max = AUDIT_WEBHOOK_SIZE_MAX;

@@ -2,6 +2,7 @@
 #include "server/backup/backup_archive.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/entries/command_body.h"
 #include "history/replay/replay.h"
 #include "log/log_cursor.h"
@@ -66,12 +67,10 @@ static enum err read_segment(struct reading *reading, struct backup_cached *cach
         err = download(reading->backup, &segment->name, &cached->content);
         cached->segment = err == ERR_OK ? segment : NULL;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     reading->last = segment->last < last ? segment->last : last;
-    err = log_cursor_decode_all(buffer_bytes(&cached->content), on_entry_decoded, reading);
-    return err == ERR_OK && reading->next == first ? ERR_CORRUPT : err;
+    TRY(log_cursor_decode_all(buffer_bytes(&cached->content), on_entry_decoded, reading));
+    return reading->next == first ? ERR_CORRUPT : ERR_OK;
 }
 
 static enum err read_entries(struct archive *archive, uint64_t index, uint64_t entries_max,
@@ -124,13 +123,9 @@ static enum err read_image(
     }
     while (offset >= backup->part_offset + backup->part.size) {
         const struct backup_name name = backup_name_part(&backup->range.base, backup->parts_read++);
-        enum err err;
 
         backup->part_offset += backup->part.size;
-        err = download(backup, &name, &backup->part);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(download(backup, &name, &backup->part));
     }
     chunk = buffer_rest(&backup->part, offset - backup->part_offset, ARCHIVE_IMAGE_CHUNK);
     return buffer_append(out_chunk, chunk.base, chunk.size);
@@ -155,10 +150,9 @@ enum err backup_archive_open(struct backup_archive *backup, struct past_log *out
     struct backup_snapshot snapshot = {0};
 
     if (backup->range.base.index != 0) {
-        enum err err = download(backup, &backup->range.base, &content);
-
-        if (err != ERR_OK || backup_snapshot_decode(buffer_bytes(&content), &snapshot) != ERR_OK) {
-            return err != ERR_OK ? err : ERR_CORRUPT;
+        TRY(download(backup, &backup->range.base, &content));
+        if (backup_snapshot_decode(buffer_bytes(&content), &snapshot) != ERR_OK) {
+            return ERR_CORRUPT;
         }
     }
     backup->image = snapshot.image;
@@ -204,20 +198,15 @@ enum err backup_archive_replay(const struct past_log *log,
     bool *is_masked)
 {
     AUTO(replay_destroy) struct replay *replay = NULL;
-    enum err err = replay_create(false, &replay);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(replay_create(false, &replay));
     err = replay_load_image(replay, log);
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
         return err;
     }
-    err = past_log_read_to(log, replay_index(replay) + 1, index, apply_replaced,
-        &(struct replaying){log, redactions, replay});
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_log_read_to(log, replay_index(replay) + 1, index, apply_replaced,
+        &(struct replaying){log, redactions, replay}));
     *out_view = replay_view(replay);
     return backup_redactions_mask(redactions, out_view, is_masked);
 }

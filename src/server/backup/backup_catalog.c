@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/text.h"
+#include "base/try.h"
 
 #define OWNER_PREFIX "reckon-backup-"
 #define OWNER_FORMAT OWNER_PREFIX "1_"
@@ -110,12 +111,13 @@ enum err backup_catalog_load(
         return error_set(error, ERR_TOO_BIG, "%s has reached the limit of %u objects",
             store->options.url, BACKUP_CATALOG_MAX);
     }
-    if (err == ERR_OK && catalog->storage.size > 0) {
+    TRY(err);
+    if (catalog->storage.size > 0) {
         catalog->count = catalog->storage.size / sizeof *catalog->names;
         qsort(catalog->storage.base, catalog->count, sizeof *catalog->names, compare_names);
         catalog->names = (const struct backup_name *)(const void *)catalog->storage.base;
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Lists the destination again after writing the claim, to detect another cluster's concurrent
@@ -124,17 +126,14 @@ enum err backup_catalog_claim(struct backup_catalog *catalog, struct backup_stor
     const struct backup_owner *owner, struct error *error)
 {
     char name[BACKUP_NAME_SIZE];
-    enum err err = backup_catalog_load(catalog, store, error);
 
-    if (err == ERR_OK && catalog->owners_count == 0) {
+    TRY(backup_catalog_load(catalog, store, error));
+    if (catalog->owners_count == 0) {
         backup_owner_write(owner, name);
-        err = store->ops->put(store, name, bytes_of_string(OWNER_TEXT), error);
-        if (err != ERR_OK) {
-            return err;
-        }
-        err = backup_catalog_load(catalog, store, error);
+        TRY(store->ops->put(store, name, bytes_of_string(OWNER_TEXT), error));
+        TRY(backup_catalog_load(catalog, store, error));
     }
-    for (size_t i = 0; err == ERR_OK && i < catalog->owners_count; i++) {
+    for (size_t i = 0; i < catalog->owners_count; i++) {
         const struct backup_owner *other = &catalog->owners[i];
 
         if (memcmp(other, owner, sizeof *owner) != 0) {
@@ -147,7 +146,7 @@ enum err backup_catalog_claim(struct backup_catalog *catalog, struct backup_stor
                     : "this cluster with a former CA and backup key");
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Queries ----------------------------------------------------------------------------------- */

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/env_posix_user.h"
+#include "base/try.h"
 #include "server/data_dir.h"
 
 #define PATH_FORMAT "%s/backup-destination"
@@ -44,13 +45,9 @@ enum err backup_destination_load(struct env *env, const char *dir, struct buffer
     struct backup_store_options *options, struct error *error)
 {
     char path[PATH_MAX];
-    enum err err;
 
     snprintf(path, sizeof path, PATH_FORMAT, dir);
-    err = data_dir_read_path(env, path, storage, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read_path(env, path, storage, error));
     if (storage->size == 0 || storage->base[0] == '\0' ||
         storage->base[storage->size - 1] != '\0') {
         return error_set(error, ERR_CORRUPT, "%s is damaged", path);

@@ -2,6 +2,7 @@
 #include "server/backup/backup_erasure.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/entries/command_body.h"
 #include "log/log_cursor.h"
 #include "security/pki.h"
@@ -52,12 +53,9 @@ static enum err remove_current(const struct erasing *erasing, const struct backu
 
 static enum err remove_object(const struct erasing *erasing, const struct backup_name *name)
 {
-    enum err err = remove_current(erasing, name);
-
-    if (err == ERR_OK) {
-        erase_versions(erasing, name);
-    }
-    return err;
+    TRY(remove_current(erasing, name));
+    erase_versions(erasing, name);
+    return ERR_OK;
 }
 
 /* -- The log ----------------------------------------------------------------------------------- */
@@ -117,9 +115,7 @@ static enum err erase_segment(struct erasing erasing, const struct backup_name *
         }
         return ERR_OK;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     erasing.segment = &after;
     err = log_cursor_decode_all(buffer_bytes(&before), copy_entry, &erasing);
     erasing.erasure->objects += erasing.is_changed;
@@ -127,12 +123,11 @@ static enum err erase_segment(struct erasing erasing, const struct backup_name *
         return err;
     }
     was_deleted = erasing.is_changed && is_deleted(&erasing, name);
-    err =
-        erasing.is_changed ? backup_files_write(erasing.files, name, buffer_bytes(&after)) : ERR_OK;
-    if (err == ERR_OK) {
-        erase_versions(&erasing, name);
+    if (erasing.is_changed) {
+        TRY(backup_files_write(erasing.files, name, buffer_bytes(&after)));
     }
-    return err == ERR_OK && was_deleted ? remove_current(&erasing, name) : err;
+    erase_versions(&erasing, name);
+    return was_deleted ? remove_current(&erasing, name) : ERR_OK;
 }
 
 /* -- Snapshots --------------------------------------------------------------------------------- */
@@ -145,11 +140,9 @@ static enum err read_masked(const struct erasing *erasing, const struct backup_n
         .redactions = erasing->redactions,
         .range = {.base = *name, .end = *name}};
     struct past_log log;
-    enum err err = backup_archive_open(&backup, &log);
 
-    return err == ERR_OK
-               ? backup_archive_replay(&log, erasing->redactions, name->index, out_view, is_masked)
-               : err;
+    TRY(backup_archive_open(&backup, &log));
+    return backup_archive_replay(&log, erasing->redactions, name->index, out_view, is_masked);
 }
 
 static enum err on_part_encoded(void *data, struct bytes content)
@@ -171,20 +164,19 @@ static enum err copy_hashes(const struct erasing *erasing, const struct backup_n
 {
     AUTO(buffer_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
     const struct backup_files *files = erasing->files;
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; err == ERR_OK && i < files->catalog->count; i++) {
+    for (size_t i = 0; i < files->catalog->count; i++) {
         const struct backup_name *part = &files->catalog->names[i];
 
         if (is_part_of(part, name) && part->number >= name->number) {
             const struct backup_name copy = backup_name_part(
                 &erasing->copy, erasing->copy.number + part->number - name->number);
 
-            err = backup_files_read(files, part, &content);
-            err = err == ERR_OK ? backup_files_write(files, &copy, buffer_bytes(&content)) : err;
+            TRY(backup_files_read(files, part, &content));
+            TRY(backup_files_write(files, &copy, buffer_bytes(&content)));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Several objects cannot be replaced at once, so the copy is dated a millisecond later. */
@@ -194,23 +186,18 @@ static enum err write_copy(
     AUTO(pki_secret_deinit) struct buffer before = {.size_max = BACKUP_OBJECT_MAX};
     AUTO(pki_secret_deinit) struct buffer after = {.size_max = BACKUP_OBJECT_MAX};
     struct backup_snapshot snapshot;
-    enum err err = backup_files_read(erasing->files, name, &before);
 
-    if (err != ERR_OK || backup_snapshot_decode(buffer_bytes(&before), &snapshot) != ERR_OK) {
-        return err != ERR_OK ? err : ERR_CORRUPT;
+    TRY(backup_files_read(erasing->files, name, &before));
+    if (backup_snapshot_decode(buffer_bytes(&before), &snapshot) != ERR_OK) {
+        return ERR_CORRUPT;
     }
     erasing->copy = *name;
     erasing->copy.number = 0;
     erasing->copy.time_ms++;
-    err = backup_image_encode(view, on_part_encoded, erasing, &snapshot.image.size);
-    if (err == ERR_OK) {
-        err = copy_hashes(erasing, name);
-    }
-    if (err == ERR_OK) {
-        err = backup_snapshot_encode(&snapshot, &after);
-    }
-    return err == ERR_OK ? backup_files_write(erasing->files, &erasing->copy, buffer_bytes(&after))
-                         : err;
+    TRY(backup_image_encode(view, on_part_encoded, erasing, &snapshot.image.size));
+    TRY(copy_hashes(erasing, name));
+    TRY(backup_snapshot_encode(&snapshot, &after));
+    return backup_files_write(erasing->files, &erasing->copy, buffer_bytes(&after));
 }
 
 /* The latest complete snapshot of the same entry, which an earlier erasure may have written. */
@@ -232,13 +219,14 @@ static const struct backup_name *find_latest(
 static enum err remove_snapshot(const struct erasing *erasing, const struct backup_name *name)
 {
     const struct backup_catalog *catalog = erasing->files->catalog;
-    enum err err = remove_object(erasing, name);
 
-    for (size_t i = 0; err == ERR_OK && i < catalog->count; i++) {
-        err = is_part_of(&catalog->names[i], name) ? remove_object(erasing, &catalog->names[i])
-                                                   : ERR_OK;
+    TRY(remove_object(erasing, name));
+    for (size_t i = 0; i < catalog->count; i++) {
+        if (is_part_of(&catalog->names[i], name)) {
+            TRY(remove_object(erasing, &catalog->names[i]));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err erase_snapshot(struct erasing erasing, const struct backup_name *name)
@@ -255,13 +243,12 @@ static enum err erase_snapshot(struct erasing erasing, const struct backup_name 
     needs_copy = erasing.copy.time_ms == name->time_ms;
     err = needs_copy ? write_copy(&erasing, name, view) : ERR_OK;
     view_release(&view);
-    if (err == ERR_OK) {
-        err = read_masked(&erasing, &erasing.copy, &view, &erasing.is_changed);
+    TRY(err);
+    TRY(read_masked(&erasing, &erasing.copy, &view, &erasing.is_changed));
+    if (needs_copy && is_deleted(&erasing, name)) {
+        TRY(remove_current(&erasing, &erasing.copy)); /* Retention deletes its parts. */
     }
-    if (err == ERR_OK && needs_copy && is_deleted(&erasing, name)) {
-        err = remove_current(&erasing, &erasing.copy); /* Retention deletes its parts. */
-    }
-    return err == ERR_OK ? remove_snapshot(&erasing, name) : err;
+    return remove_snapshot(&erasing, name);
 }
 
 /* An interrupted erasure leaves the parts of a snapshot that it has replaced. */
@@ -323,9 +310,9 @@ static bool has_redaction(const struct backup_catalog *catalog, uint64_t link)
 static enum err check_concurrent(const struct backup_files *files, uint64_t own_link)
 {
     AUTO(backup_catalog_deinit) struct backup_catalog catalog = {0};
-    enum err err = backup_catalog_load(&catalog, files->store, files->error);
 
-    for (size_t i = 0; err == ERR_OK && i < catalog.count; i++) {
+    TRY(backup_catalog_load(&catalog, files->store, files->error));
+    for (size_t i = 0; i < catalog.count; i++) {
         const struct backup_name *name = &catalog.names[i];
 
         if (name->kind == BACKUP_REDACTION && name->link != own_link &&
@@ -335,7 +322,7 @@ static enum err check_concurrent(const struct backup_files *files, uint64_t own_
                 "one after the other");
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err backup_erasure_run(struct backup_erasure *erasure, const struct backup_files *files,
@@ -344,10 +331,10 @@ enum err backup_erasure_run(struct backup_erasure *erasure, const struct backup_
     const struct erasing erasing = {.erasure = erasure, .files = files, .redactions = redactions};
     const struct backup_catalog *catalog = files->catalog;
     uint64_t link = 0;
-    enum err first_err = erasure->is_dry_run ? ERR_OK : save(&erasing, timeline, &link);
+    enum err first_err = ERR_OK;
 
-    if (first_err != ERR_OK) {
-        return first_err;
+    if (!erasure->is_dry_run) {
+        TRY(save(&erasing, timeline, &link));
     }
     /* One damaged object does not keep the data in the others. */
     for (size_t i = 0; i < catalog->count; i++) {
@@ -372,12 +359,13 @@ enum err backup_erasure_run(struct backup_erasure *erasure, const struct backup_
         if (err != ERR_OK && err != ERR_CORRUPT && err != ERR_NOT_FOUND) {
             return err;
         }
-        first_err = first_err != ERR_OK ? first_err : err;
+        if (first_err == ERR_OK) {
+            first_err = err;
+        }
     }
     if (!erasure->is_dry_run) {
-        enum err err = check_concurrent(files, link);
-
-        return err != ERR_OK ? err : first_err;
+        TRY(check_concurrent(files, link));
+        return first_err;
     }
     return first_err;
 }

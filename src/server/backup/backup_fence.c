@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 
 #define CLOSED_TEXT "A restored cluster has continued this backup. This timeline is closed.\n"
 
@@ -61,13 +62,8 @@ static enum err announce(struct backup_catalog *catalog, struct backup_store *st
     enum err err = backup_object_encode(key, timeline, bytes_of_string(""), &object);
 
     backup_name_write(timeline, name);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = store->ops->put(store, name, buffer_bytes(&object), error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(store->ops->put(store, name, buffer_bytes(&object), error));
     return backup_catalog_load(catalog, store, error);
 }
 
@@ -79,13 +75,8 @@ static enum err yield(const struct backup_catalog *catalog, struct backup_store 
     char name[BACKUP_NAME_SIZE], rival[BACKUP_TIMELINE_SIZE];
 
     if (own != NULL) {
-        enum err err;
-
         backup_name_write(own, name);
-        err = store->ops->remove(store, name, error);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(store->ops->remove(store, name, error));
     }
     backup_timeline_write(find_rival(catalog, timeline)->timeline, rival);
     return error_set(error, ERR_CONFLICT,
@@ -98,33 +89,28 @@ static enum err close_others(const struct backup_catalog *catalog, struct backup
     uint64_t own, struct error *error)
 {
     char name[BACKUP_NAME_SIZE];
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; err == ERR_OK && i < catalog->count; i++) {
+    for (size_t i = 0; i < catalog->count; i++) {
         uint64_t timeline = catalog->names[i].timeline;
 
         if (timeline != own && (i == 0 || catalog->names[i - 1].timeline != timeline)) {
             write_closed_name(timeline, name);
-            err = store->ops->put(store, name, bytes_of_string(CLOSED_TEXT), error);
+            TRY(store->ops->put(store, name, bytes_of_string(CLOSED_TEXT), error));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err backup_fence_acquire(struct backup_catalog *catalog, struct backup_store *store,
     const struct seal_key *key, const struct backup_name *timeline, struct error *error)
 {
-    enum err err = backup_fence_check(store, timeline->timeline, error);
-
-    if (err != ERR_OK || backup_catalog_last(catalog, timeline->timeline, BACKUP_LOG) != NULL ||
+    TRY(backup_fence_check(store, timeline->timeline, error));
+    if (backup_catalog_last(catalog, timeline->timeline, BACKUP_LOG) != NULL ||
         backup_catalog_last(catalog, timeline->timeline, BACKUP_SNAPSHOT) != NULL) {
-        return err;
+        return ERR_OK;
     }
     if (find_rival(catalog, timeline) == NULL) {
-        err = announce(catalog, store, key, timeline, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(announce(catalog, store, key, timeline, error));
     }
     return find_rival(catalog, timeline) != NULL
                ? yield(catalog, store, timeline, error)

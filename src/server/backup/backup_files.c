@@ -2,6 +2,7 @@
 #include "server/backup/backup_files.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 
 enum err backup_files_read(
     const struct backup_files *files, const struct backup_name *name, struct buffer *out)
@@ -12,10 +13,7 @@ enum err backup_files_read(
 
     backup_name_write(name, text);
     buffer_clear(out);
-    err = files->store->ops->get(files->store, text, &object, files->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(files->store->ops->get(files->store, text, &object, files->error));
     err = backup_object_decode(files->key, name, buffer_bytes(&object), out);
     return err == ERR_CORRUPT
                ? error_set(files->error, err, "%s/%s is damaged: it fails authentication",
@@ -31,9 +29,8 @@ enum err backup_files_write(
     enum err err = backup_object_encode(files->key, name, content, &object);
 
     backup_name_write(name, text);
-    return err == ERR_OK
-               ? files->store->ops->put(files->store, text, buffer_bytes(&object), files->error)
-               : err;
+    TRY(err);
+    return files->store->ops->put(files->store, text, buffer_bytes(&object), files->error);
 }
 
 const struct backup_segment *backup_files_segment(

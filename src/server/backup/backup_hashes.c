@@ -2,6 +2,7 @@
 #include "server/backup/backup_hashes.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "log/archive_lmdb.h"
 #include "server/proofs/prover.h"
 
@@ -21,19 +22,18 @@ static enum err add_tile(const struct encoder *encoder, unsigned level, uint64_t
     const uint32_t count = left < MERKLE_SPAN ? (uint32_t)left : MERKLE_SPAN;
     uint8_t header[HEADER_SIZE] = {(uint8_t)level};
     struct merkle_hash hashes[MERKLE_SPAN];
-    enum err err = prover_read_tile(encoder->log, level, number, count, hashes);
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK && encoder->part->size + sizeof header + sizeof hashes > PART_SIZE) {
+    TRY(prover_read_tile(encoder->log, level, number, count, hashes));
+    if (encoder->part->size + sizeof header + sizeof hashes > PART_SIZE) {
         err = encoder->on_part(encoder->data, buffer_bytes(encoder->part));
         buffer_clear(encoder->part);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     bytes_put_u64(header + NUMBER_AT, number);
     bytes_put_u32(header + COUNT_AT, count);
-    err = buffer_append(encoder->part, header, sizeof header);
-    return err == ERR_OK ? buffer_append(encoder->part, hashes, count * sizeof *hashes) : err;
+    TRY(buffer_append(encoder->part, header, sizeof header));
+    return buffer_append(encoder->part, hashes, count * sizeof *hashes);
 }
 
 /* Add the leaves of the whole spans in which a checkpoint ends. */
@@ -41,17 +41,18 @@ static enum err add_checkpoints(const struct encoder *encoder)
 {
     AUTO(buffer_deinit) struct buffer inventory = {.size_max = PROVER_ANSWER_MAX};
     const struct past_log *log = encoder->log;
-    enum err err =
-        log->ops == &archive_lmdb_ops ? tree_transfer_list(log->archive, &inventory) : ERR_OK;
 
-    for (size_t at = 0; err == ERR_OK && at < inventory.size; at += sizeof(uint64_t)) {
+    if (log->ops == &archive_lmdb_ops) {
+        TRY(tree_transfer_list(log->archive, &inventory));
+    }
+    for (size_t at = 0; at < inventory.size; at += sizeof(uint64_t)) {
         uint64_t number = bytes_get_u64(inventory.base + at);
 
         if (number > 0 && number <= log->last_index / MERKLE_SPAN) {
-            err = add_tile(encoder, 0, number - 1);
+            TRY(add_tile(encoder, 0, number - 1));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The hashes for the root come last, so that a restore notices if any part is missing. */
@@ -60,22 +61,20 @@ enum err backup_hashes_encode(const struct past_log *log, backup_hashes_part_fn 
     AUTO(buffer_deinit) struct buffer part = {.size_max = PART_SIZE};
     const struct encoder encoder = {.log = log, .part = &part, .on_part = on_part, .data = data};
     const uint64_t spans = log->last_index / MERKLE_SPAN;
-    enum err err = add_checkpoints(&encoder);
 
-    for (uint64_t number = 0; err == ERR_OK && number * MERKLE_SPAN < spans; number++) {
-        err = add_tile(&encoder, 1, number);
+    TRY(add_checkpoints(&encoder));
+    for (uint64_t number = 0; number * MERKLE_SPAN < spans; number++) {
+        TRY(add_tile(&encoder, 1, number));
     }
-    if (err == ERR_OK && log->last_index % MERKLE_SPAN != 0) {
-        err = add_tile(&encoder, 0, spans);
+    if (log->last_index % MERKLE_SPAN != 0) {
+        TRY(add_tile(&encoder, 0, spans));
     }
-    return err == ERR_OK ? on_part(data, buffer_bytes(&part)) : err;
+    return on_part(data, buffer_bytes(&part));
 }
 
 enum err backup_hashes_decode(struct bytes part, backup_hashes_tile_fn on_tile, void *data)
 {
-    enum err err = ERR_OK;
-
-    while (err == ERR_OK && part.size >= HEADER_SIZE) {
+    while (part.size >= HEADER_SIZE) {
         const struct tree_tile tile = {.level = part.base[0],
             .number = bytes_get_u64(part.base + NUMBER_AT),
             .count = bytes_get_u32(part.base + COUNT_AT)};
@@ -85,8 +84,8 @@ enum err backup_hashes_decode(struct bytes part, backup_hashes_tile_fn on_tile, 
             tile.count > MERKLE_SPAN || size > part.size) {
             return ERR_MALFORMED;
         }
-        err = on_tile(data, &tile, bytes_of(part.base + HEADER_SIZE, size - HEADER_SIZE));
+        TRY(on_tile(data, &tile, bytes_of(part.base + HEADER_SIZE, size - HEADER_SIZE)));
         part = bytes_of(part.base + size, part.size - size);
     }
-    return err == ERR_OK && part.size > 0 ? ERR_MALFORMED : err;
+    return part.size > 0 ? ERR_MALFORMED : ERR_OK;
 }

@@ -2,6 +2,7 @@
 #include "server/backup/backup_image.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/entries/redacted.h"
 #include "history/replay/replay.h"
 #include "history/replay/snapshots/snapshot_store.h"
@@ -14,17 +15,16 @@ static enum err write_no_recent_ids(struct buffer *out)
     AUTO(recent_destroy) struct recent *recent = NULL;
     AUTO(recent_image_destroy) struct recent_image *image = NULL;
     uint8_t size[8];
-    enum err err;
 
     if (recent_create(&recent) != ERR_OK || recent_image_create(recent, &image) != ERR_OK) {
         return ERR_NO_MEMORY;
     }
     bytes_put_u64(size, recent_image_size(image));
-    err = buffer_append(out, size, sizeof size);
-    while (err == ERR_OK && out->size < sizeof size + bytes_get_u64(size)) {
-        err = recent_image_next(image, out);
+    TRY(buffer_append(out, size, sizeof size));
+    while (out->size < sizeof size + bytes_get_u64(size)) {
+        TRY(recent_image_next(image, out));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err backup_image_encode(
@@ -35,12 +35,14 @@ enum err backup_image_encode(
     enum err err = write_no_recent_ids(&part);
 
     *out_size = 0;
+    TRY(err);
     for (bool is_done = false; err == ERR_OK && !is_done;) {
         const size_t before = part.size;
 
         err = image_writer_next(writer, BACKUP_PIECE_SIZE - before, &part);
         is_done = part.size == before;
-        if (err == ERR_OK && part.size > 0 && (is_done || part.size == BACKUP_PIECE_SIZE)) {
+        TRY(err);
+        if (part.size > 0 && (is_done || part.size == BACKUP_PIECE_SIZE)) {
             *out_size += part.size;
             err = on_part(data, buffer_bytes(&part));
             buffer_clear(&part);
@@ -102,27 +104,15 @@ enum err backup_image_read_oldest(const struct past_log *log, struct archive_ima
     struct archive_floor floor = {0};
     struct oldest oldest;
     uint64_t index;
-    enum err err = log->ops->get_floor(log->archive, &floor);
 
-    if (err == ERR_OK) {
-        err = snapshot_store_first(log, &head);
-    }
+    TRY(log->ops->get_floor(log->archive, &floor));
+    TRY(snapshot_store_first(log, &head));
     /* Only a retained entry tells the term and the chain value. */
     index = head.index > floor.index ? head.index : floor.index;
-    if (err == ERR_OK) {
-        err = log->ops->read(log->archive, index, 1, take_position, image);
-    }
-    if (err == ERR_OK) {
-        err = replay_begin(log, index, &replay);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(log->ops->read(log->archive, index, 1, take_position, image));
+    TRY(replay_begin(log, index, &replay));
     oldest = (struct oldest){log, replay, head.time_ms};
-    err = past_log_read_to(log, replay_index(replay) + 1, index, apply_entry, &oldest);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(past_log_read_to(log, replay_index(replay) + 1, index, apply_entry, &oldest));
     if (image->index != index || replay_index(replay) != index || has_stubs(replay)) {
         return ERR_GONE;
     }

@@ -8,6 +8,7 @@
 #include "base/compression.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "security/derived.h"
 #include "security/pki.h"
 
@@ -111,9 +112,9 @@ static enum err make_key(uint8_t bytes[KEY_SIZE], struct seal_key **out_key, str
 enum err backup_key_derive(struct bytes authority, struct seal_key **out_key, struct error *error)
 {
     uint8_t bytes[KEY_SIZE];
-    enum err err = derived_secret(authority, PURPOSE, bytes, sizeof bytes, error);
 
-    return err == ERR_OK ? make_key(bytes, out_key, error) : err;
+    TRY(derived_secret(authority, PURPOSE, bytes, sizeof bytes, error));
+    return make_key(bytes, out_key, error);
 }
 
 enum err backup_key_encode(const struct seal_key *key, struct buffer *out_text)
@@ -158,9 +159,8 @@ enum err backup_object_encode(const struct seal_key *key, const struct backup_na
     enum err err = compression_pack(content, &packed);
 
     backup_name_write(name, text);
-    return err == ERR_OK
-               ? seal_encrypt(key, bytes_of_string(text), buffer_bytes(&packed), out_object)
-               : err;
+    TRY(err);
+    return seal_encrypt(key, bytes_of_string(text), buffer_bytes(&packed), out_object);
 }
 
 enum err backup_object_decode(const struct seal_key *key, const struct backup_name *name,

@@ -2,6 +2,7 @@
 #include "server/backup/backup_redactions.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/entries/marker.h"
 #include "history/replay/entries/redacted.h"
 #include "log/log_cursor.h"
@@ -83,17 +84,20 @@ enum err backup_redactions_add_mask(struct backup_redactions *redactions,
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
     struct backup_redaction *item;
-    enum err err = mask->key.size > 0 ? tombstone_encode(mask, 1, &body) : ERR_MALFORMED;
 
-    if (err != ERR_OK || map_get(&redactions->masks, buffer_bytes(&body)) != NULL) {
-        return err;
+    if (mask->key.size == 0) {
+        return ERR_MALFORMED;
+    }
+    TRY(tombstone_encode(mask, 1, &body));
+    if (map_get(&redactions->masks, buffer_bytes(&body)) != NULL) {
+        return ERR_OK;
     }
     item = copy_item(&redactions->arena, 0, buffer_bytes(&body), place);
     if (item == NULL) {
         return ERR_TOO_BIG;
     }
-    err = tombstone_decode(item->body, take_mask, &item->mask);
-    return err == ERR_OK ? map_set(&redactions->masks, item->body, item) : err;
+    TRY(tombstone_decode(item->body, take_mask, &item->mask));
+    return map_set(&redactions->masks, item->body, item);
 }
 
 static enum err on_mask_read(void *data, const struct tombstone_mask *mask)
@@ -110,7 +114,7 @@ enum err backup_redactions_add_entry(struct backup_redactions *redactions,
     struct bytes body = entry->entry.body;
     struct origin marker;
     struct purge purge;
-    enum err err = ERR_OK;
+    enum err err;
 
     if (entry->entry.type != ENTRY_COMMAND || entry->operations > 0 ||
         body.size < ENTRY_SALT_SIZE) {
@@ -128,10 +132,10 @@ enum err backup_redactions_add_entry(struct backup_redactions *redactions,
         purge.indices[purge.count - 1] >= entry->index) {
         return ERR_OK;
     }
-    for (uint32_t i = 0; err == ERR_OK && i < purge.count; i++) {
-        err = backup_redactions_add_remains(redactions, purge.indices[i], purge.taken[i], place);
+    for (uint32_t i = 0; i < purge.count; i++) {
+        TRY(backup_redactions_add_remains(redactions, purge.indices[i], purge.taken[i], place));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err backup_redactions_decode(
@@ -139,20 +143,19 @@ enum err backup_redactions_decode(
 {
     struct adding adding = {.redactions = redactions, .place = place};
     struct pack_reader reader;
-    enum err err = ERR_OK;
 
     pack_reader_init(&reader, content);
-    while (err == ERR_OK && reader.at < reader.size) {
+    while (reader.at < reader.size) {
         const uint64_t index = pack_read_uint(&reader, INT64_MAX);
         const struct bytes body = pack_read_bin(&reader, ENTRY_BODY_MAX);
 
         if (pack_reader_result(&reader) != ERR_OK) {
             return ERR_MALFORMED;
         }
-        err = index == 0 ? tombstone_decode(body, on_mask_read, &adding)
-                         : backup_redactions_add_remains(redactions, index, body, place);
+        TRY(index == 0 ? tombstone_decode(body, on_mask_read, &adding)
+                       : backup_redactions_add_remains(redactions, index, body, place));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Loading and saving ------------------------------------------------------------------------ */
@@ -177,9 +180,7 @@ static enum err load_object(
         *files->error = (struct error){0};
         return ERR_OK;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     adding.place.index = name->index;
     adding.place.is_object = name->kind == BACKUP_REDACTION;
     return adding.place.is_object
@@ -193,39 +194,37 @@ static enum err load_timeline(
     struct adding adding, const struct backup_files *files, uint64_t timeline)
 {
     uint64_t covered = UINT64_MAX;
-    enum err err = ERR_OK;
 
-    for (size_t i = files->catalog->count; err == ERR_OK && i > 0; i--) {
+    for (size_t i = files->catalog->count; i > 0; i--) {
         const struct backup_name *name = &files->catalog->names[i - 1];
         const bool is_needed =
             name->kind == BACKUP_LOG && name->index >= adding.first && name->number < covered;
 
         if (name->timeline == timeline && (is_needed || name->kind == BACKUP_REDACTION)) {
             covered = is_needed ? name->number : covered;
-            err = load_object(adding, files, name);
+            TRY(load_object(adding, files, name));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err backup_redactions_load(struct backup_redactions *redactions,
     const struct backup_files *files, uint64_t timeline, uint64_t after)
 {
     uint64_t limit = UINT64_MAX;
-    enum err err = ERR_OK;
 
-    while (err == ERR_OK && timeline != 0) {
+    while (timeline != 0) {
         const struct backup_name *start =
             backup_catalog_last(files->catalog, timeline, BACKUP_TIMELINE);
         const struct adding adding = {.redactions = redactions,
             .place.limit = limit,
             .first = (after < limit ? after : limit) + 1};
 
-        err = load_timeline(adding, files, timeline);
+        TRY(load_timeline(adding, files, timeline));
         timeline = start != NULL && start->link < timeline ? start->link : 0;
         limit = start != NULL && start->index < limit ? start->index : limit;
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err backup_redactions_save(const struct backup_redactions *redactions,
@@ -256,9 +255,8 @@ enum err backup_redactions_save(const struct backup_redactions *redactions,
             }
         }
     }
-    return err == ERR_OK && content.size > 0
-               ? backup_files_write(files, &name, buffer_bytes(&content))
-               : err;
+    TRY(err);
+    return content.size > 0 ? backup_files_write(files, &name, buffer_bytes(&content)) : ERR_OK;
 }
 
 /* -- Applying ---------------------------------------------------------------------------------- */
@@ -348,9 +346,7 @@ enum err backup_redactions_mask(
         if (err == ERR_NOT_FOUND) {
             continue;
         }
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(err);
         masked = redacted_copy(object, buffer_bytes(&body));
         digest_remove(&stat.digest, object);
         digest_add(&stat.digest, masked);

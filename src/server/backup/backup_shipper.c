@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "history/audit/audit_event.h"
 #include "server/backup/backup_destination.h"
 #include "server/backup/backup_shipper_impl.h"
@@ -127,37 +128,24 @@ static enum err open_task(
     struct backup_shipper *shipper, struct backup_task *task, const char *name, struct error *error)
 {
     struct backup_store_options options = shipper->options.settings.store;
-    enum err err;
 
     options.retries = RETRIES;
-    err = backup_store_open(shipper->options.env, &options, &shipper->stop, &task->store, error);
-    return err == ERR_OK ? env_worker_create(shipper->options.env, name, &task->worker) : err;
+    TRY(backup_store_open(shipper->options.env, &options, &shipper->stop, &task->store, error));
+    return env_worker_create(shipper->options.env, name, &task->worker);
 }
 
 static enum err prepare(struct backup_shipper *shipper, struct error *error)
 {
     const struct backup_shipper_options *options = &shipper->options;
-    enum err err = backup_key_derive(buffer_bytes(&options->authority->key), &shipper->key, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_key_derive(buffer_bytes(&options->authority->key), &shipper->key, error));
     memcpy(shipper->owner.cluster_id, options->authority->cluster_id,
         sizeof shipper->owner.cluster_id);
     memcpy(shipper->owner.key_id, seal_key_id(shipper->key), sizeof shipper->owner.key_id);
     buffer_init(&shipper->log.entries, BACKUP_OBJECT_MAX);
-    err = open_task(shipper, &shipper->log.task, "backup-log", error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = open_task(shipper, &shipper->snapshots.task, "backup-snapshot", error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = record_writer_init(&shipper->writer, options->env, options->replica, options->machine);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_task(shipper, &shipper->log.task, "backup-log", error));
+    TRY(open_task(shipper, &shipper->snapshots.task, "backup-snapshot", error));
+    TRY(record_writer_init(&shipper->writer, options->env, options->replica, options->machine));
     return env_timer_create(options->env, on_timer_expired, shipper, &shipper->timer);
 }
 

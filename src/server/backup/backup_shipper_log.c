@@ -12,6 +12,7 @@
 #include "api/history/timeline.h"
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "history/replay/entries/marker.h"
 #include "server/backup/backup_files.h"
 
@@ -107,24 +108,16 @@ static enum err upload_entries(struct backup_shipper *shipper)
     if (log->name.time_ms == 0) {
         log->name.time_ms = env_wall_ms(shipper->options.env);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (log->erased > log->covered) {
         return ERR_PENDING;
     }
     if (is_directory_replaced(log)) {
         return ERR_STALE;
     }
-    err = backup_fence_check(log->task.store, log->name.timeline, &log->task.error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_fence_check(log->task.store, log->name.timeline, &log->task.error));
     if (!log->has_timeline) {
-        err = put(shipper, &shipper->timeline, bytes_of_string(""));
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(put(shipper, &shipper->timeline, bytes_of_string("")));
         log->has_timeline = true;
     }
     return put(shipper, &log->name, entries);

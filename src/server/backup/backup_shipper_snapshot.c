@@ -12,6 +12,7 @@
 #include "base/auto.h"
 #include "base/crash/activity.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/retention/running_time.h"
 #include "security/pki.h"
 #include "server/backup/backup_hashes.h"
@@ -38,15 +39,9 @@ static enum err add_object(
     struct buffer *objects = &shipper->snapshots.objects;
     size_t start = objects->size;
     uint8_t size[4] = {0};
-    enum err err = buffer_append(objects, size, sizeof size);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_object_encode(shipper->key, name, content, objects);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(objects, size, sizeof size));
+    TRY(backup_object_encode(shipper->key, name, content, objects));
     bytes_put_u32(objects->base + start, (uint32_t)(objects->size - start - sizeof size));
     return ERR_OK;
 }
@@ -72,10 +67,7 @@ static enum err add_parts(struct backup_shipper *shipper, const struct archive_o
         if (backup_shipper_is_closed(shipper)) {
             return ERR_SHUTDOWN;
         }
-        err = ops->image_read(archive, image->index, offset, &piece);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(ops->image_read(archive, image->index, offset, &piece));
         if (piece.size == before) {
             return ERR_CORRUPT;
         }
@@ -128,9 +120,12 @@ static enum err add_snapshot(struct backup_shipper *shipper, struct backup_snaps
 {
     AUTO(pki_secret_deinit) struct buffer files = {.size_max = BACKUP_FILES * DATA_FILE_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer content = {.size_max = BACKUP_OBJECT_MAX};
-    enum err err = buffer_reserve(&files, files.size_max) != NULL ? ERR_OK : ERR_NO_MEMORY;
+    enum err err;
 
-    for (size_t i = 0; err == ERR_OK && i < BACKUP_FILES; i++) {
+    if (buffer_reserve(&files, files.size_max) == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    for (size_t i = 0; i < BACKUP_FILES; i++) {
         bool is_optional = backup_files[i] != DATA_FILE_AUTHORITY_CERTIFICATE &&
                            backup_files[i] != DATA_FILE_AUTHORITY_KEY;
         size_t start = files.size;
@@ -142,16 +137,9 @@ static enum err add_snapshot(struct backup_shipper *shipper, struct backup_snaps
             shipper->snapshots.task.error = error;
             return err;
         }
-        err = ERR_OK;
         snapshot->files[i] = bytes_of(files.base + start, files.size - start);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_snapshot_encode(snapshot, &content);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_snapshot_encode(snapshot, &content));
     return add_object(shipper, &shipper->snapshots.name, buffer_bytes(&content));
 }
 
@@ -163,16 +151,14 @@ static enum err copy(struct store_job *job, const struct archive_ops *ops, struc
     uint64_t time_ms = env_wall_ms(shipper->options.env);
     AUTO(view_release) struct view *oldest = NULL;
     AUTO(activity_end) struct activity activity;
-    enum err err = activity_begin_job(&activity, "backup-snapshot")
-                       ? ops->image_get(archive, &snapshot.image, &configuration)
-                       : ERR_UNAVAILABLE;
 
-    if (err == ERR_OK && shipper->snapshots.is_oldest) {
-        err = backup_image_read_oldest(
-            &(struct past_log){.ops = ops, .archive = archive}, &snapshot.image, &time_ms, &oldest);
+    if (!activity_begin_job(&activity, "backup-snapshot")) {
+        return ERR_UNAVAILABLE;
     }
-    if (err != ERR_OK) {
-        return err;
+    TRY(ops->image_get(archive, &snapshot.image, &configuration));
+    if (shipper->snapshots.is_oldest) {
+        TRY(backup_image_read_oldest(&(struct past_log){.ops = ops, .archive = archive},
+            &snapshot.image, &time_ms, &oldest));
     }
     snapshot.configuration = buffer_bytes(&configuration);
     shipper->snapshots.name = (struct backup_name){.kind = BACKUP_SNAPSHOT,
@@ -181,12 +167,8 @@ static enum err copy(struct store_job *job, const struct archive_ops *ops, struc
         .revision = snapshot.image.revision_next - 1,
         .time_ms = time_ms,
         .link = backup_link(&snapshot.image.chain)};
-    err = oldest != NULL
-              ? backup_image_encode(oldest, on_part_encoded, shipper, &snapshot.image.size)
-              : add_parts(shipper, ops, archive, &snapshot.image);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(oldest != NULL ? backup_image_encode(oldest, on_part_encoded, shipper, &snapshot.image.size)
+                       : add_parts(shipper, ops, archive, &snapshot.image));
     add_hashes(shipper, ops, archive);
     return backup_shipper_is_closed(shipper) ? ERR_SHUTDOWN : add_snapshot(shipper, &snapshot);
 }
@@ -287,15 +269,9 @@ static enum err load_history(
 {
     struct backup_task *task = &shipper->snapshots.task;
     uint64_t timeline = shipper->timeline.timeline;
-    enum err err = backup_catalog_claim(catalog, task->store, &shipper->owner, &task->error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = backup_fence_check(task->store, timeline, &task->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_catalog_claim(catalog, task->store, &shipper->owner, &task->error));
+    TRY(backup_fence_check(task->store, timeline, &task->error));
     return backup_history_init(history, catalog, timeline);
 }
 
@@ -318,18 +294,17 @@ static enum err remove_unfinished(
     struct backup_snapshots *snapshots, const struct backup_catalog *catalog, uint64_t timeline)
 {
     char text[BACKUP_NAME_SIZE];
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; err == ERR_OK && i < catalog->count; i++) {
+    for (size_t i = 0; i < catalog->count; i++) {
         const struct backup_name *name = &catalog->names[i];
 
         if (name->kind == BACKUP_PART && name->timeline == timeline &&
             !has_snapshot_at(catalog, name)) {
             backup_name_write(name, text);
-            err = on_name_expired(snapshots, text);
+            TRY(on_name_expired(snapshots, text));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Nothing that a restore can use is deleted unless the newest entry can be restored. */

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/data_dir.h"
 
 enum { NAME_ROOM = 256 };
@@ -20,13 +21,13 @@ static enum err write_file(
     struct env *env, const char *path, struct bytes content, struct error *error)
 {
     AUTO(env_file_close) struct env_file *file = NULL;
-    enum err err = env_file_open(env, path, ENV_FILE_CREATE | ENV_FILE_EXCLUSIVE, &file, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_file_open(env, path, ENV_FILE_CREATE | ENV_FILE_EXCLUSIVE, &file, error));
     err = env_file_write(file, 0, &content, 1);
-    err = err == ERR_OK ? env_file_sync(file) : err;
+    if (err == ERR_OK) {
+        err = env_file_sync(file);
+    }
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s: %s", path, err_text(err));
 }
 

@@ -15,6 +15,7 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "security/pki.h"
 #include "server/backup/backup_store.h"
 #include "server/backup/s3_location.h"
@@ -301,11 +302,8 @@ static enum err attempt(struct s3 *s3, const struct request *request, struct err
     struct s3_credentials credentials;
     long status = 0;
     CURLcode code;
-    enum err err = read_credentials(&s3->store, &file, &credentials, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_credentials(&s3->store, &file, &credentials, error));
     code = perform(s3, request, &credentials);
     if (code == CURLE_WRITE_ERROR) {
         return error_set(error, ERR_TOO_BIG, "the response is larger than %zu bytes",
@@ -449,13 +447,10 @@ static enum err list_pages(struct listing *listing, s3_version_fn on_version, st
             add_parameter(query, "version-id-marker", page.version_marker);
             snprintf(query + strlen(query), sizeof query - strlen(query), "&versions=");
         }
-        err = send_request(listing->s3,
+        TRY(send_request(listing->s3,
             &(struct request){
                 .method = "GET", .query = query, .is_listing = true, .response = &body},
-            error);
-        if (err != ERR_OK) {
-            return err;
-        }
+            error));
         err = i == PAGES_MAX
                   ? ERR_TOO_MANY
                   : s3_response_parse_versions(buffer_bytes(&body), on_version, listing, &page);
@@ -483,15 +478,16 @@ static enum err on_version_listed(void *data, const struct s3_version *version)
 {
     struct listing *listing = data;
     const size_t size = strlen(listing->prefix);
-    enum err err;
 
     if (strncmp(version->key, listing->prefix, size) != 0 ||
         strcmp(version->key, listing->previous) == 0) {
         return ERR_OK;
     }
     snprintf(listing->previous, sizeof listing->previous, "%s", version->key);
-    err = version->is_latest ? ERR_OK : note_deleted(listing->s3, version->key + size, version->id);
-    return err == ERR_OK ? listing->on_name(listing->data, version->key + size) : err;
+    if (!version->is_latest) {
+        TRY(note_deleted(listing->s3, version->key + size, version->id));
+    }
+    return listing->on_name(listing->data, version->key + size);
 }
 
 static void forget_deleted(struct s3 *s3)
@@ -570,14 +566,13 @@ static enum err erase_versions(
     char key[PATH_SIZE];
     struct listing listing = {
         .s3 = s3_of(store), .prefix = key, .has_versions = true, .data = &ids};
-    enum err err;
 
     snprintf(key, sizeof key, "%s%s", listing.s3->prefix, name);
-    err = list_pages(&listing, collect_noncurrent, error);
-    for (size_t at = 0; err == ERR_OK && at < ids.size; at += strlen((char *)ids.base + at) + 1) {
+    TRY(list_pages(&listing, collect_noncurrent, error));
+    for (size_t at = 0; at < ids.size; at += strlen((char *)ids.base + at) + 1) {
         erase_version(listing.s3, name, (char *)ids.base + at, kept);
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
@@ -682,21 +677,15 @@ static enum err prepare(struct s3 *s3, struct error *error)
     AUTO(env_file_close) struct env_file *ca = NULL;
     const char *ca_file = s3->store.options.ca_file;
     struct s3_credentials credentials;
-    enum err err = read_settings(s3, error);
 
-    err = err == ERR_OK ? read_credentials(&s3->store, &file, &credentials, error) : err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_settings(s3, error));
+    TRY(read_credentials(&s3->store, &file, &credentials, error));
     if (ca_file != NULL &&
         env_file_open(s3->store.env, ca_file, ENV_FILE_READ_ONLY, &ca, error) != ERR_OK) {
         error_prefix(error, "--backup-s3-endpoint-ca");
         return ERR_INVALID;
     }
-    err = libcurl_load(&s3->lib, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(libcurl_load(&s3->lib, error));
     s3->is_loaded = true;
     s3->curl = s3->lib.curl_easy_init();
     s3->timer = s3->lib.curl_multi_init();

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/try.h"
 
 /* -- Responses --------------------------------------------------------------------------------- */
 
@@ -159,7 +160,8 @@ static enum err parse(struct bytes xml, s3_key_fn on_key, s3_version_fn on_versi
     XML_SetStartDoctypeDeclHandler(parsing.parser, on_doctype_started);
     status = XML_Parse(parsing.parser, (const char *)xml.base, (int)xml.size, XML_TRUE);
     XML_ParserFree(parsing.parser);
-    return parsing.err == ERR_OK && status != XML_STATUS_OK ? ERR_MALFORMED : parsing.err;
+    TRY(parsing.err);
+    return status != XML_STATUS_OK ? ERR_MALFORMED : ERR_OK;
 }
 
 enum err s3_response_parse(

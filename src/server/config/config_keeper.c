@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "server/record_writer.h"
@@ -39,7 +40,8 @@ static enum err encode(const struct cluster_config *config, const struct cluster
         tree_set_some(
             &tree, tree_member(&doc, "spec"), cluster_setting_field(i), settings->values[i]);
     }
-    return tree.err != ERR_OK ? tree.err : object_doc_pack(&doc, &arena, out_body);
+    TRY(tree.err);
+    return object_doc_pack(&doc, &arena, out_body);
 }
 
 static enum err check_services(
@@ -49,17 +51,16 @@ static enum err check_services(
     struct object_key key = object_key_of("networking.k8s.io", "servicecidrs", "", "kubernetes");
     const struct object *object = view_get(view, &key);
     const struct doc *ranges = NULL;
-    enum err err = ERR_OK;
     struct doc doc;
 
     if (object != NULL &&
         object_doc_of(object, builtin_kind(KIND_SERVICE_CIDR), 0, &arena, &doc) == ERR_OK) {
         ranges = GET(&doc, ServiceCIDR.spec.cidrs);
     }
-    for (uint32_t i = 0; i < tree_count(ranges) && err == ERR_OK; i++) {
-        err = cluster_config_check_services(config, doc_bytes(&ranges->elements[i]), error);
+    for (uint32_t i = 0; i < tree_count(ranges); i++) {
+        TRY(cluster_config_check_services(config, doc_bytes(&ranges->elements[i]), error));
     }
-    return err;
+    return ERR_OK;
 }
 
 static void propose(struct config_keeper *keeper, const struct cluster_config *config,
@@ -117,12 +118,9 @@ static enum err compare(struct config_keeper *keeper, struct error *error)
                              cluster_settings_are_equal(&stored, &settings))) {
         return err;
     }
-    err = cluster_config_check_change(&present, &desired, error);
-    if (err == ERR_OK && keeper->options.flags.cluster_cidr.size > 0) {
-        err = check_services(view, &desired, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(cluster_config_check_change(&present, &desired, error));
+    if (keeper->options.flags.cluster_cidr.size > 0) {
+        TRY(check_services(view, &desired, error));
     }
     if (view_level(view) >= needed_level(&desired, &settings)) {
         propose(keeper, &desired, &settings);
@@ -214,18 +212,17 @@ enum err config_keeper_encode_initial(const struct cluster_config_input *flags,
 {
     struct cluster_config config = cluster_config_default;
     struct cluster_settings settings = default_settings;
-    enum err err = cluster_config_override(&config, flags, error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = cluster_settings_override(&settings, &flags->settings, error);
+    TRY(cluster_config_override(&config, flags, error));
+    TRY(cluster_settings_override(&settings, &flags->settings, error));
+    if (flags->cluster_cidr.size > 0) {
+        TRY(cluster_config_check_services(&config,
+            bytes_of_string(service_cidrs != NULL ? service_cidrs : SERVICE_ALLOC_RANGE), error));
     }
-    if (err == ERR_OK && flags->cluster_cidr.size > 0) {
-        err = cluster_config_check_services(&config,
-            bytes_of_string(service_cidrs != NULL ? service_cidrs : SERVICE_ALLOC_RANGE), error);
-    }
-    if (err != ERR_OK || (cluster_config_is_equal(&config, &cluster_config_default) &&
-                             cluster_settings_are_equal(&settings, &default_settings))) {
-        return err;
+    if (cluster_config_is_equal(&config, &cluster_config_default) &&
+        cluster_settings_are_equal(&settings, &default_settings)) {
+        return ERR_OK;
     }
     err = encode(&config, &settings, out_body);
     return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));

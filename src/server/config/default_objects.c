@@ -4,6 +4,7 @@
 #include "api/genesis.h"
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/client.h"
 #include "state/level.h"
 #include "state/view_config.h"
@@ -53,21 +54,19 @@ static enum err propose_genesis(struct default_objects *defaults)
 
     buffer_init(&actor, ENTRY_HEADER_MAX);
     buffer_init(&body, ENTRY_BODY_MAX);
-    err = genesis_command(defaults->options->env, view, &options, &body);
-    if (err != ERR_OK || body.size == 0) {
-        return err;
+    TRY(genesis_command(defaults->options->env, view, &options, &body));
+    if (body.size == 0) {
+        return ERR_OK;
     }
-    err = actor_encode(&server, &actor);
-    if (err == ERR_OK) {
-        defaults->genesis = (struct proposal){.kind = COMMAND_OBJECTS,
-            .actor = buffer_bytes(&actor),
-            .causes = buffer_bytes(defaults->causes),
-            .body = buffer_bytes(&body),
-            .on_done = on_proposed};
-        client_make_id(defaults->options->env, &defaults->genesis.id);
-        err = replica_propose(defaults->options->replica, &defaults->genesis);
-        defaults->is_busy = err == ERR_OK;
-    }
+    TRY(actor_encode(&server, &actor));
+    defaults->genesis = (struct proposal){.kind = COMMAND_OBJECTS,
+        .actor = buffer_bytes(&actor),
+        .causes = buffer_bytes(defaults->causes),
+        .body = buffer_bytes(&body),
+        .on_done = on_proposed};
+    client_make_id(defaults->options->env, &defaults->genesis.id);
+    err = replica_propose(defaults->options->replica, &defaults->genesis);
+    defaults->is_busy = err == ERR_OK;
     return err;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "server/data_dir.h"
 
 /* The last four are a no-break space, a zero-width space, a byte order mark and DOS's end of file.
@@ -82,11 +83,8 @@ static bool is_utf16(struct bytes text)
 enum err key_file_read(struct env *env, const char *path, struct buffer *out, struct error *error)
 {
     const size_t start = out->size;
-    enum err err = data_dir_read_path(env, path, out, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read_path(env, path, out, error));
     if (is_utf16(buffer_rest(out, start, SIZE_MAX))) {
         return error_set(error, ERR_INVALID, "%s is in UTF-16: save it as UTF-8", path);
     }
@@ -98,10 +96,10 @@ enum err key_file_read_value(
     struct env *env, const char *path, struct buffer *out, struct error *error)
 {
     const size_t start = out->size;
-    enum err err = key_file_read(env, path, out, error);
 
-    if (err == ERR_OK && out->size > start && out->base[out->size - 1] == '\n') {
+    TRY(key_file_read(env, path, out, error));
+    if (out->size > start && out->base[out->size - 1] == '\n') {
         out->size--;
     }
-    return err;
+    return ERR_OK;
 }

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "server/config/manifest_file.h"
 #include "server/data_dir.h"
@@ -243,9 +244,13 @@ static void on_discovered(void *data, const struct api_outcome *outcome)
         .data = dir};
     enum err err = outcome->result;
 
-    err = err == ERR_OK ? manifest_file_apply_path(ask.body, outcome->doc, &path) : err;
+    if (err == ERR_OK) {
+        err = manifest_file_apply_path(ask.body, outcome->doc, &path);
+    }
     ask.target = (const char *)path.base;
-    err = err == ERR_OK ? api_client_ask(dir->client, &ask, NULL) : err;
+    if (err == ERR_OK) {
+        err = api_client_ask(dir->client, &ask, NULL);
+    }
     if (err == ERR_NOT_FOUND) {
         end_object(dir, err, "the cluster does not serve this kind in this API version");
     } else if (err != ERR_OK) {
@@ -260,7 +265,9 @@ static void begin_object(struct manifest_dir *dir)
     enum err err = manifest_file_discovery_path(&dir->objects.elements[dir->object], &path);
 
     ask.target = (const char *)path.base;
-    err = err == ERR_OK ? api_client_ask(dir->client, &ask, NULL) : err;
+    if (err == ERR_OK) {
+        err = api_client_ask(dir->client, &ask, NULL);
+    }
     if (err != ERR_OK) {
         end_object(dir, err, err_text(err));
     }
@@ -326,17 +333,10 @@ static void on_timer_expired(void *data)
 
 static enum err create_loop(struct manifest_dir *dir, struct api_client_options client)
 {
-    enum err err = env_posix_create(&dir->env);
-
+    TRY(env_posix_create(&dir->env));
     client.env = dir->env;
     client.agent = "reckon-manifests/" RECKON_VERSION;
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = api_client_create(&client, &dir->client);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(api_client_create(&client, &dir->client));
     return env_timer_create(dir->env, on_timer_expired, dir, &dir->timer);
 }
 

@@ -6,6 +6,7 @@
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/yaml_source.h"
 #include "schema/field/field.h"
 
@@ -147,11 +148,9 @@ enum err manifest_file_read_loose(struct bytes text, struct arena *arena, struct
     if (err == ERR_NOT_FOUND) {
         err = doc_yaml_read_all(text, arena, &docs, duplicates, error);
     }
-    for (uint32_t i = 0; err == ERR_OK && i < docs.count; i++) {
-        err = add_document(&tree, &objects, &docs.elements[i], duplicates != NULL, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(err);
+    for (uint32_t i = 0; i < docs.count; i++) {
+        TRY(add_document(&tree, &objects, &docs.elements[i], duplicates != NULL, error));
     }
     *out_objects = objects;
     return ERR_OK;
@@ -161,34 +160,26 @@ enum err manifest_file_read_loose(struct bytes text, struct arena *arena, struct
 
 static enum err add_segment(struct buffer *path, struct bytes segment)
 {
-    enum err err = buffer_append(path, "/", 1);
-
-    return err == ERR_OK ? url_escape(segment, path) : err;
+    TRY(buffer_append(path, "/", 1));
+    return url_escape(segment, path);
 }
 
 static enum err add_version(struct buffer *path, const struct doc *object)
 {
     struct bytes version = GET_TEXT(object, Object.apiVersion), part;
     bool has_group = memchr(version.base, '/', version.size) != NULL;
-    enum err err = add_segment(path, bytes_of_string(has_group ? "apis" : "api"));
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(add_segment(path, bytes_of_string(has_group ? "apis" : "api")));
     if (has_group && text_next(&version, '/', &part)) {
-        err = add_segment(path, part);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(add_segment(path, part));
     }
     return add_segment(path, version);
 }
 
 enum err manifest_file_discovery_path(const struct doc *object, struct buffer *out_path)
 {
-    enum err err = add_version(out_path, object);
-
-    return err == ERR_OK ? buffer_append(out_path, "", 1) : err;
+    TRY(add_version(out_path, object));
+    return buffer_append(out_path, "", 1);
 }
 
 static const struct doc *find_resource(const struct doc *list, struct bytes kind)
@@ -211,26 +202,17 @@ enum err manifest_file_apply_path(
         find_resource(GET(resources, APIResourceList.resources), GET_TEXT(object, Object.kind));
     const struct doc *metadata = GET(object, Object.metadata);
     struct bytes namespace = GET_TEXT(metadata, ObjectMeta.namespace);
-    enum err err = resource == NULL ? ERR_NOT_FOUND : add_version(out_path, object);
 
-    if (err != ERR_OK) {
-        return err;
+    if (resource == NULL) {
+        return ERR_NOT_FOUND;
     }
+    TRY(add_version(out_path, object));
     if (GET_BOOL(resource, APIResource.namespaced)) {
-        err = add_segment(out_path, bytes_of_string("namespaces"));
+        TRY(add_segment(out_path, bytes_of_string("namespaces")));
         namespace = namespace.size > 0 ? namespace : bytes_of_string("default");
-        err = err == ERR_OK ? add_segment(out_path, namespace) : err;
+        TRY(add_segment(out_path, namespace));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = add_segment(out_path, GET_TEXT(resource, APIResource.name));
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = add_segment(out_path, GET_TEXT(metadata, ObjectMeta.name));
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(add_segment(out_path, GET_TEXT(resource, APIResource.name)));
+    TRY(add_segment(out_path, GET_TEXT(metadata, ObjectMeta.name)));
     return buffer_append(out_path, QUERY, sizeof QUERY);
 }

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "server/extension/extension_collector_impl.h"
 #include "state/object_peek.h"
@@ -92,21 +93,14 @@ enum err extension_collector_create(
 {
     AUTO(extension_collector_destroy)
     struct extension_collector *collector = calloc(1, sizeof *collector);
-    enum err err;
 
     if (collector == NULL) {
         return ERR_NO_MEMORY;
     }
     collector->options = *options;
     arena_init(&collector->arena, ARENA_MAX);
-    err = api_client_create(&options->client, &collector->client);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_timer_create(options->client.env, on_pass_due, collector, &collector->timer);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(api_client_create(&options->client, &collector->client));
+    TRY(env_timer_create(options->client.env, on_pass_due, collector, &collector->timer));
     env_timer_start(collector->timer, EXTENSION_COLLECTOR_PASS_MS, EXTENSION_COLLECTOR_PASS_MS);
     *out_collector = collector;
     collector = NULL;

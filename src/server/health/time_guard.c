@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/moment.h"
 #include "server/audit/audit_host.h"
 #include "server/data_dir.h"
@@ -144,11 +145,7 @@ void time_guard_init(
 enum err time_guard_start(struct time_guard *guard, struct store *store, struct replica *replica,
     struct server_events *events)
 {
-    enum err err = env_timer_create(guard->env, on_timer_expired, guard, &guard->timer);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(guard->env, on_timer_expired, guard, &guard->timer));
     guard->store = store;
     guard->replica = replica;
     guard->events = events;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "state/level.h"
 
 /*
@@ -67,7 +68,8 @@ static enum err open_snapshots(
     }
     fetcher.snapshot_writer = hosts->snapshot_writer;
     memcpy(fetcher.cluster_id, options->cluster_id, sizeof fetcher.cluster_id);
-    return err == ERR_OK ? snapshot_fetcher_create(&fetcher, &hosts->fetcher) : err;
+    TRY(err);
+    return snapshot_fetcher_create(&fetcher, &hosts->fetcher);
 }
 
 static enum err open_services(
@@ -93,29 +95,20 @@ static enum err open_services(
         .machine = options->machine,
         .past_read = hosts->past_read,
         .settings = options->incidents};
-    enum err err = open_snapshots(hosts, options);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = log_indexer_host_create(
-        options->env, options->store, hosts->past_read, &hosts->log_indexer);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = prover_host_create(&prover, &hosts->prover, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(open_snapshots(hosts, options));
+    TRY(log_indexer_host_create(
+        options->env, options->store, hosts->past_read, &hosts->log_indexer));
+    TRY(prover_host_create(&prover, &hosts->prover, error));
     if (witness.target != NULL) {
         witness.prover = hosts->prover;
-        err = witness_keeper_create(&witness, &hosts->witness);
+        TRY(witness_keeper_create(&witness, &hosts->witness));
     }
-    if (err == ERR_OK && options->audit != NULL) {
-        err = audit_host_create(&audit, options->audit, &hosts->audit, error);
+    if (options->audit != NULL) {
+        TRY(audit_host_create(&audit, options->audit, &hosts->audit, error));
     }
-    if (err != ERR_OK || options->incidents == NULL) {
-        return err;
+    if (options->incidents == NULL) {
+        return ERR_OK;
     }
     return incident_monitor_create(&incidents, &hosts->incidents);
 }

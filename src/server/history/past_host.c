@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/crash/activity.h"
 #include "base/hoard.h"
+#include "base/try.h"
 #include "state/view_sharing.h"
 
 enum {
@@ -140,7 +141,8 @@ static enum err run_job(
         hoard_release();
     }
     /* Some readers skip what they cannot read, but the result must not lack anything. */
-    return job->account.failure != ERR_OK ? job->account.failure : err;
+    TRY(job->account.failure);
+    return err;
 }
 
 static void release_charges(struct past_host *host, bool is_all)

@@ -5,6 +5,7 @@
 
 #include "api/watch/watch_memory.h"
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/breakage/breakage_usage.h"
 #include "history/fork/fork_view.h"
 #include "history/query/last_seen.h"
@@ -78,11 +79,8 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
         named.key = object_key_bytes_of(&namespace);
         scope.also = &named;
     }
-    err = request->gone.size == 0
-              ? ERR_OK
-              : last_seen_find(log, object_key_bytes_of(&request->gone), &request->when);
-    if (err != ERR_OK) {
-        return err;
+    if (request->gone.size != 0) {
+        TRY(last_seen_find(log, object_key_bytes_of(&request->gone), &request->when));
     }
     err = past_find(log, &request->when, &point);
     if (err == ERR_OK) {
@@ -103,7 +101,8 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
     request->revision = point.revision;
     request->time_ms = point.time_ms;
     request->other_revision = point.other_revision;
-    return err == ERR_OK && request->fork != NULL ? make_fork(reading) : err;
+    TRY(err);
+    return request->fork != NULL ? make_fork(reading) : ERR_OK;
 }
 
 static size_t size_of_state(const struct view *view)
@@ -118,14 +117,14 @@ static enum err charge(struct reading *reading)
 {
     const struct core_read_past *request = reading->request;
     size_t copies = request->range.begin.size > 0 && request->key.size == 0 ? 2 : 1;
-    enum err err = reading->is_cached ? ERR_OK
-                                      : past_host_charge(reading->host, request->view,
-                                            copies * size_of_state(request->view));
 
+    if (!reading->is_cached) {
+        TRY(past_host_charge(reading->host, request->view, copies * size_of_state(request->view)));
+    }
     /* A fork's state shares most objects with the cached state, but may outlive it. */
-    return err == ERR_OK && reading->fork_state != NULL
+    return reading->fork_state != NULL
                ? past_host_charge(reading->host, reading->fork_state, size_of_state(request->view))
-               : err;
+               : ERR_OK;
 }
 
 static void on_read(struct past_job *job, enum err result)

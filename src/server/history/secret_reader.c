@@ -2,6 +2,7 @@
 #include "server/history/secret_reader.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "state/object_doc.h"
 #include "writer/secret.h"
 
@@ -99,13 +100,12 @@ static void decrypt(
 enum err secret_reader_open(void *data, const struct schema_kind *kind, const struct object *object,
     struct arena *arena, struct doc *out_doc)
 {
-    enum err err = object_doc_of(object, kind, 0, arena, out_doc);
-
-    if (err == ERR_OK && secret_is_in_object(kind, object)) {
+    TRY(object_doc_of(object, kind, 0, arena, out_doc));
+    if (secret_is_in_object(kind, object)) {
         decrypt((struct secret_keys){secret_has(kind) ? find_key : find_former_key, data}, object,
             arena, out_doc);
     }
-    return err;
+    return ERR_OK;
 }
 
 void secret_reader_decrypt(

@@ -7,6 +7,7 @@
 #include "base/backoff.h"
 #include "base/pack.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "history/replay/snapshots/snapshot_store.h"
 #include "log/client.h"
 #include "log/repair/scrubber.h"
@@ -140,9 +141,7 @@ static enum err check_history(struct past_job *job, const struct past_log *log)
 
     fetcher->floor_before = fetcher->floor;
     fetcher->floor = floor.index;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     fetcher->base = 0;
     if (floor.index <= 1) {
         return ERR_OK;

@@ -4,6 +4,7 @@
 #include "api/kubelet/kubelet_endpoint.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/join_record.h"
 #include "state/object_peek.h"
 
@@ -133,11 +134,8 @@ enum err address_claim_renew(struct env *env, const struct authority *authority,
         .node = signing->node, .source = signing->source, .tls_sans = tls_sans};
     char storage[IP_TEXT_MAX];
     const char *address = address_claim_check(&claim, signing->view, storage);
-    enum err err = authority_sign_node(
-        env, authority, signing->node, address, signing->request, out_certificate, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(authority_sign_node(
+        env, authority, signing->node, address, signing->request, out_certificate, error));
     return buffer_append(out_certificate, authority->certificate.base, authority->certificate.size);
 }

@@ -46,9 +46,11 @@ static void submit(struct pass *pass, const char *method, const char *path, cons
         .body = body,
         .on_answered = on_answered,
         .data = pass->signer};
-    enum err err = pass->tree.err == ERR_OK ? api_client_ask(pass->signer->client, &ask, NULL)
-                                            : pass->tree.err;
+    enum err err = pass->tree.err;
 
+    if (err == ERR_OK) {
+        err = api_client_ask(pass->signer->client, &ask, NULL);
+    }
     pass->signer->pending++;
     if (err != ERR_OK) {
         on_answered(pass->signer, &(struct api_outcome){.result = err, .text = err_text(err)});

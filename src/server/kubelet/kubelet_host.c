@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/env_posix_thread.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "server/config/key_file.h"
 #include "server/kubelet/bootstrap_signer.h"
 #include "server/kubelet/kubelet_scraper.h"
@@ -55,12 +56,11 @@ static enum err read_client(struct env *env, const struct kubelet_options *flags
  * system's roots. */
 static enum err read_ca(struct env *env, const char *path, struct buffer *out, struct error *error)
 {
-    enum err err = key_file_read(env, path, out, error);
-
-    if (err == ERR_OK && (out->size == 0 || !pki_has_certificate(buffer_bytes(out)))) {
+    TRY(key_file_read(env, path, out, error));
+    if (out->size == 0 || !pki_has_certificate(buffer_bytes(out))) {
         return error_set(error, ERR_MALFORMED, "%s has no PEM certificate", path);
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err kubelet_host_configure(struct env *env, const struct kubelet_options *flags,
@@ -72,16 +72,13 @@ enum err kubelet_host_configure(struct env *env, const struct kubelet_options *f
     /* The host name is a placeholder. Each connection derives its own TLS context from this one,
      * with the kubelet's real host. */
     struct tls_options tls = {.host = "kubelet", .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS)};
-    enum err err = flags->certificate_file != NULL
-                       ? read_client(env, flags, &certificate, &key, error)
-                       : authority_issue_client(env, authority, KUBELET_CLIENT_NAME,
-                             KUBELET_CLIENT_GROUP, &certificate, &key, error);
 
-    if (err == ERR_OK && flags->ca_file != NULL) {
-        err = read_ca(env, flags->ca_file, &ca, error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(flags->certificate_file != NULL
+            ? read_client(env, flags, &certificate, &key, error)
+            : authority_issue_client(env, authority, KUBELET_CLIENT_NAME, KUBELET_CLIENT_GROUP,
+                  &certificate, &key, error));
+    if (flags->ca_file != NULL) {
+        TRY(read_ca(env, flags->ca_file, &ca, error));
     }
     tls.authority = buffer_bytes(flags->ca_file != NULL ? &ca : &authority->certificate);
     tls.certificate = buffer_bytes(&certificate);
@@ -181,21 +178,19 @@ static void on_timer_expired(void *data)
 static enum err start(struct kubelet_host *host)
 {
     struct api_client_options client = host->options.client;
-    enum err err = env_timer_create(client.env, on_timer_expired, host, &host->timer);
+    enum err err = ERR_OK;
 
+    TRY(env_timer_create(client.env, on_timer_expired, host, &host->timer));
     if (err != ERR_OK || (err = env_posix_create(&host->env)) != ERR_OK) {
         return err;
     }
     client.env = host->env;
     client.agent = "reckon-kubelets/" RECKON_VERSION;
-    err = api_client_create(&client, &host->client);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(api_client_create(&client, &host->client));
     host->signer = (struct bootstrap_signer){.client = host->client, .roots = host->options.roots};
     host->ca_copies = (struct ca_copies){.client = host->client, .roots = host->options.roots};
-    err = kubelet_scraper_create(host->env, host->client, host->options.settings, &host->scraper);
-    return err == ERR_OK ? env_posix_thread_start(host->env, "kubelets", &host->thread) : err;
+    TRY(kubelet_scraper_create(host->env, host->client, host->options.settings, &host->scraper));
+    return env_posix_thread_start(host->env, "kubelets", &host->thread);
 }
 
 enum err kubelet_host_create(

@@ -11,6 +11,7 @@
 #include "base/map.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/field/field.h"
 #include "server/kubelet/resource_usage.h"
@@ -100,20 +101,15 @@ static enum err connect_to(
     struct api_connection_options options = {
         .env = scraper->env, .address = target->address, .hooks = &hooks};
     const char *address;
-    enum err err =
-        kubelet_endpoint_address(scraper->settings, node, &arena, &address, &target->failure);
 
-    if (err != ERR_OK ||
-        (target->connection != NULL && api_connection_is_idle(target->connection) &&
-            strcmp(address, target->address) == 0)) {
-        return err;
+    TRY(kubelet_endpoint_address(scraper->settings, node, &arena, &address, &target->failure));
+    if (target->connection != NULL && api_connection_is_idle(target->connection) &&
+        strcmp(address, target->address) == 0) {
+        return ERR_OK;
     }
     disconnect(target);
     snprintf(target->address, sizeof target->address, "%s", address);
-    err = kubelet_endpoint_tls(scraper->settings, address, &target->tls, &target->failure);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(kubelet_endpoint_tls(scraper->settings, address, &target->tls, &target->failure));
     options.tls = target->tls;
     return backend_connect(
         &options, !scraper->settings->skips_verification, &target->connection, &target->failure);
@@ -157,7 +153,10 @@ static void submit(struct kubelet_scraper *scraper, const struct tree *tree, str
     enum err err;
 
     ask.on_answered = on_reported;
-    err = tree->err == ERR_OK ? api_client_ask(scraper->client, &ask, NULL) : tree->err;
+    err = tree->err;
+    if (err == ERR_OK) {
+        err = api_client_ask(scraper->client, &ask, NULL);
+    }
     on_reported(NULL, &(struct api_outcome){.result = err, .text = err_text(err)});
 }
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "schema/quantity.h"
 #include "state/object_peek.h"
 
@@ -166,11 +167,8 @@ enum err resource_usage_parse(struct bytes text, struct resource_usage *usage)
         return ERR_TOO_BIG;
     }
     while (text_next(&text, '\n', &line)) {
-        enum err err =
-            read_line(line, &sample) ? buffer_append(&list, &sample, sizeof sample) : ERR_OK;
-
-        if (err != ERR_OK) {
-            return err;
+        if (read_line(line, &sample)) {
+            TRY(buffer_append(&list, &sample, sizeof sample));
         }
     }
     if (list.size == 0) {

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
@@ -280,23 +281,11 @@ static enum err begin_status(struct mirror_host *host)
 static enum err create_timers(struct mirror_host *host)
 {
     struct env *env = host->options.env;
-    enum err err = env_timer_create(env, mirror_host_record, host, &host->timer);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_timer_create(env, on_settled, host, &host->settle_timer);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_timer_create(env, on_discovery_due, host, &host->discovery_timer);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_timer_create(env, mirror_host_check_lag, host, &host->lag_timer);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_timer_create(env, mirror_host_record, host, &host->timer));
+    TRY(env_timer_create(env, on_settled, host, &host->settle_timer));
+    TRY(env_timer_create(env, on_discovery_due, host, &host->discovery_timer));
+    TRY(env_timer_create(env, mirror_host_check_lag, host, &host->lag_timer));
     return env_timer_create(env, on_trim_due, host, &host->trim_timer);
 }
 
@@ -354,7 +343,6 @@ static enum err store_overdue(
     const uint64_t now_ms = env_wall_ms(host->options.env);
     const bool was_storing = now_ms < host->storing_ms;
     struct doc earlier;
-    enum err err;
 
     if (is_overdue(host, records)) {
         host->storing_ms = now_ms + MIRROR_AUDIT_LATE_MS;
@@ -363,21 +351,22 @@ static enum err store_overdue(
         return ERR_OK;
     }
     earlier = mirror_audit_latest(&host->audit, was_storing ? 0 : EARLIER_MAX, arena);
-    err = mirror_host_store_audit(host, &earlier, arena);
-    return err != ERR_OK ? err : mirror_host_store_audit(host, records, arena);
+    TRY(mirror_host_store_audit(host, &earlier, arena));
+    return mirror_host_store_audit(host, records, arena);
 }
 
 enum err mirror_host_take_audit(struct mirror_host *host, struct bytes records)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = MIRROR_HOST_ARENA_MAX};
     struct doc list;
-    enum err err = doc_msgpack_decode(records, &arena, &list, NULL);
+    enum err err;
 
-    if (err == ERR_OK && list.type == DOC_OBJECT) {
+    TRY(doc_msgpack_decode(records, &arena, &list, NULL));
+    if (list.type == DOC_OBJECT) {
         return mirror_host_store_audit(host, tree_at(&list, "items"), &arena);
     }
-    if (err != ERR_OK || list.type != DOC_ARRAY) {
-        return err != ERR_OK ? err : ERR_MALFORMED;
+    if (list.type != DOC_ARRAY) {
+        return ERR_MALFORMED;
     }
     err = store_overdue(host, &list, &arena);
     if (err != ERR_OK) {

@@ -37,7 +37,9 @@ static struct bytes pack_doc(struct tree *tree, const struct doc *doc)
         tree->err = doc_msgpack_encode(doc, DOC_WALK_CANONICAL, &packed);
     }
     copy = arena_copy(tree->arena, buffer_bytes(&packed));
-    tree->err = tree->err == ERR_OK && copy == NULL ? ERR_NO_MEMORY : tree->err;
+    if (tree->err == ERR_OK && copy == NULL) {
+        tree->err = ERR_NO_MEMORY;
+    }
     return bytes_of(copy, copy != NULL ? packed.size : 0);
 }
 

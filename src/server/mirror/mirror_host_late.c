@@ -7,6 +7,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "history/mirror/late_authors.h"
 #include "history/replay/authors/authorship.h"
 #include "schema/history/history_field.h"
@@ -64,14 +65,9 @@ static enum err queue_batch(
     struct mirror_change change = {.type = MIRROR_DELETE, .key = doc_key(batch), .uid = {1}};
     struct mirror_change *deletion, *put;
     struct doc body = doc_object();
-    enum err err = doc_object_set(&body, arena, bytes_of_string("items"), batch->value);
 
-    if (err == ERR_OK) {
-        err = doc_msgpack_encode(&body, DOC_WALK_CANONICAL, &packed);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_object_set(&body, arena, bytes_of_string("items"), batch->value));
+    TRY(doc_msgpack_encode(&body, DOC_WALK_CANONICAL, &packed));
     deletion = mirror_change_create(&change);
     change.type = MIRROR_PUT;
     change.body = buffer_bytes(&packed);

@@ -12,6 +12,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "history/replay/entries/marker.h"
 #include "log/client.h"
 #include "schema/builtin.h"
@@ -143,23 +144,14 @@ static enum err propose(struct draft *draft, struct mirror_change **change)
     struct mirror_host *host = draft->host;
     bool is_heartbeat = draft->writing.is_heartbeat;
     struct mirror_proposal *pending;
-    enum err err = writing_encode(&draft->writing, &body);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
+    TRY(writing_encode(&draft->writing, &body));
+    if (!is_heartbeat) {
+        TRY(origin_encode(&draft->author.origin, bytes_of(NULL, 0), &body));
     }
-    err = is_heartbeat ? ERR_OK : origin_encode(&draft->author.origin, bytes_of(NULL, 0), &body);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = actor_encode(&draft->author.actor, &actor);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = causes_encode(&draft->author.causes, &causes);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(actor_encode(&draft->author.actor, &actor));
+    TRY(causes_encode(&draft->author.causes, &causes));
     pending = calloc(1, sizeof *pending);
     if (pending == NULL) {
         return ERR_NO_MEMORY;
@@ -216,14 +208,10 @@ static enum err add_put(struct draft *draft, const uint8_t *uid, const struct do
         .is_expecting = true,
         .expected_revision = before != NULL ? object_revision(before) : 0};
     bool is_delta = false;
-    enum err err = before == NULL
-                       ? object_doc_pack(doc, &draft->arena, &payload)
-                       : object_doc_pack_change(view_logged(draft->view, before), doc,
-                             view_level(draft->view), &draft->arena, &payload, &is_delta);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(before == NULL ? object_doc_pack(doc, &draft->arena, &payload)
+                       : object_doc_pack_change(view_logged(draft->view, before), doc,
+                             view_level(draft->view), &draft->arena, &payload, &is_delta));
     operation.kind = is_delta ? OPERATION_DELTA : OPERATION_PUT;
     operation.payload = bytes_of(arena_copy(&draft->arena, buffer_bytes(&payload)), payload.size);
     return operation.payload.base == NULL ? ERR_NO_MEMORY
@@ -236,40 +224,28 @@ static enum err propose_status(struct draft *draft, struct doc status)
     struct mirror_change *none = NULL;
     const struct seal_key *seal = NULL;
     struct doc body = doc_object();
-    enum err err = doc_object_set(&body, &draft->arena, bytes_of_string("status"), status);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = add_put(draft, uid, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = seal_keys_current(&draft->host->seal_keys, draft->view, &seal);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_object_set(&body, &draft->arena, bytes_of_string("status"), status));
+    TRY(add_put(draft, uid, &body));
+    TRY(seal_keys_current(&draft->host->seal_keys, draft->view, &seal));
     /* Create the first Secret encryption key here, because a mirror skips the bootstrap that
      * normally does so. */
     if (seal == NULL) {
-        err = seal_keys_make(&draft->writing, NULL, NULL, draft->host->options.roots->keys[0]);
+        TRY(seal_keys_make(&draft->writing, NULL, NULL, draft->host->options.roots->keys[0]));
     }
-    return err == ERR_OK ? propose(draft, &none) : err;
+    return propose(draft, &none);
 }
 
 static enum err record_status(struct draft *draft)
 {
     const struct object_key key = object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME);
     struct doc status;
-    enum err err = begin_draft(draft, &key);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = mirror_status_doc(&draft->host->status, &status);
-    if (err != ERR_OK ||
-        (draft->before != NULL && doc_is_equal(tree_at(&draft->old, "status"), &status))) {
-        return err;
+    TRY(begin_draft(draft, &key));
+    TRY(mirror_status_doc(&draft->host->status, &status));
+    if (draft->before != NULL && doc_is_equal(tree_at(&draft->old, "status"), &status)) {
+        return ERR_OK;
     }
     draft->author = (struct mirror_author){
         .actor = {.user = bytes_of_string(MARKER_SERVER), .method = bytes_of_string("server")}};
@@ -284,29 +260,22 @@ static enum err record_put(struct draft *draft, struct mirror_change **pointer)
     const struct doc *old = draft->before != NULL ? &draft->old : NULL;
     const struct seal_key *key = NULL;
     struct doc doc;
-    enum err err = doc_msgpack_decode(change->body, &draft->arena, &doc, NULL);
 
-    if (err == ERR_OK && change->kind != NULL && secret_has(change->kind)) {
-        err = seal_keys_current(&draft->host->seal_keys, draft->view, &key);
-        if (err != ERR_OK) {
-            return err;
+    TRY(doc_msgpack_decode(change->body, &draft->arena, &doc, NULL));
+    if (change->kind != NULL && secret_has(change->kind)) {
+        TRY(seal_keys_current(&draft->host->seal_keys, draft->view, &key));
+        if (key == NULL) {
+            return ERR_UNAVAILABLE;
         }
-        err = key != NULL ? secret_close(key, change->uid, &doc, &draft->arena, &doc)
-                          : ERR_UNAVAILABLE;
+        TRY(secret_close(key, change->uid, &doc, &draft->arena, &doc));
     }
-    if (err != ERR_OK || doc_is_equal(old, &doc)) {
-        return err;
+    if (doc_is_equal(old, &doc)) {
+        return ERR_OK;
     }
     draft->writing.is_heartbeat = old != NULL && change->kind != NULL &&
                                   object_heartbeat_is(&draft->writing.tree, &draft->key, &doc, old);
-    err = mirror_host_find_author(draft->host, change, old, &doc, &draft->arena, &draft->author);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = add_put(draft, change->uid, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(mirror_host_find_author(draft->host, change, old, &doc, &draft->arena, &draft->author));
+    TRY(add_put(draft, change->uid, &doc));
     return propose(draft, pointer);
 }
 
@@ -323,26 +292,15 @@ static enum err record_deletion(struct draft *draft, struct mirror_change **poin
         .is_expecting = true,
         .expected_revision = object_revision(draft->before)};
     struct doc definition;
-    enum err err = writing_add(&draft->writing, &operation);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(writing_add(&draft->writing, &operation));
     if (is_definition(change)) {
         draft->host->on_definition_gone(draft->host, draft->key.name, object_uid(draft->before));
-        err = object_doc_of(draft->before, change->kind, 0, &draft->arena, &definition);
-        if (err == ERR_OK) {
-            err = custom_writing_drop_definition(&draft->writing, draft->before, &definition);
-        }
+        TRY(object_doc_of(draft->before, change->kind, 0, &draft->arena, &definition));
+        TRY(custom_writing_drop_definition(&draft->writing, draft->before, &definition));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = mirror_host_find_author(
-        draft->host, change, &draft->old, NULL, &draft->arena, &draft->author);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(mirror_host_find_author(
+        draft->host, change, &draft->old, NULL, &draft->arena, &draft->author));
     return propose(draft, pointer);
 }
 
@@ -371,15 +329,15 @@ static enum err sweep(struct draft *draft, const struct mirror_change *change)
 {
     const struct object *object;
     struct view_list list;
-    enum err err = view_list_resource(
-        &list, draft->view, draft->key.group, draft->key.resource, VIEW_ALL_NAMESPACES);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(view_list_resource(
+        &list, draft->view, draft->key.group, draft->key.resource, VIEW_ALL_NAMESPACES));
+    while ((object = view_list_next(&list)) != NULL) {
         if (map_get(&change->keys->map, object_key_encoded(object)) == NULL) {
-            err = queue_deletion(draft->host, change, object);
+            TRY(queue_deletion(draft->host, change, object));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Record a change that was taken off the queue. Sets `*pointer` to NULL if the change was proposed
@@ -389,7 +347,6 @@ static enum err record(struct draft *draft, struct mirror_change **pointer)
     struct mirror_change *change = *pointer;
     struct mirror_host *host = draft->host;
     struct object_key key;
-    enum err err;
 
     if (change->type == MIRROR_SYNCED) {
         if (change->generation == host->generation && mirror_status_has_gap(&host->status)) {
@@ -399,9 +356,9 @@ static enum err record(struct draft *draft, struct mirror_change **pointer)
         return ERR_OK;
     }
     CHECK(object_key_decode(change->key, &key) == ERR_OK);
-    err = begin_draft(draft, &key);
-    if (err != ERR_OK || change->type == MIRROR_SWEEP) {
-        return err == ERR_OK ? sweep(draft, change) : err;
+    TRY(begin_draft(draft, &key));
+    if (change->type == MIRROR_SWEEP) {
+        return sweep(draft, change);
     }
     if (change->type == MIRROR_DELETE) {
         return draft->before == NULL ? ERR_OK : record_deletion(draft, pointer);

@@ -7,6 +7,7 @@
 #include "api/client/list_watch.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
@@ -321,10 +322,7 @@ static enum err queue_put(struct followed *followed, const struct doc *object,
     if (!uuid_read(GET_TEXT(object, Object.metadata.uid), change->uid)) {
         return error_set(error, ERR_MALFORMED, "its uid is not a UUID");
     }
-    err = mirror_object_convert(&type, object, arena, &stored, &change->pruned, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(mirror_object_convert(&type, object, arena, &stored, &change->pruned, error));
     err = object_doc_pack(&stored, arena, &body);
     if (err != ERR_OK) {
         return error_set(
@@ -333,10 +331,10 @@ static enum err queue_put(struct followed *followed, const struct doc *object,
     change->body = buffer_bytes(&body);
     err = mirror_host_add(followed->host, *change);
     change->body = bytes_of(NULL, 0);
-    return err == ERR_OK && change->kind != NULL &&
-                   change->kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION
+    TRY(err);
+    return change->kind != NULL && change->kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION
                ? follow_definition(followed->host, &stored, change->uid)
-               : err;
+               : ERR_OK;
 }
 
 static enum err record_listed(struct followed *followed, const struct mirror_change *change)
@@ -481,7 +479,6 @@ static enum err start(struct followed *followed, const struct api_resource *reso
         .timeout_ms = PAGE_MS,
         .hooks = &hooks,
         .data = followed};
-    enum err err;
 
     followed->resource =
         (struct api_resource){.group = text_format(arena, "%.*s", TEXT_OF(resource->group)),
@@ -492,8 +489,8 @@ static enum err start(struct followed *followed, const struct api_resource *reso
     if (options.path == NULL || followed->resource.plural.size == 0 || followed->name.size == 0) {
         return ERR_NO_MEMORY;
     }
-    err = list_watch_create(&options, &followed->watch);
-    return err == ERR_OK ? map_set(&host->resources, followed->name, followed) : err;
+    TRY(list_watch_create(&options, &followed->watch));
+    return map_set(&host->resources, followed->name, followed);
 }
 
 enum err mirror_host_follow(

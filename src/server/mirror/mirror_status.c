@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/history/history_field.h"
 #include "schema/moment.h"
@@ -311,9 +312,7 @@ enum err mirror_status_doc(struct mirror_status *status, struct doc *out_doc)
     struct tree *tree = &status->tree;
     struct doc doc, problems = doc_array();
 
-    if (tree->err != ERR_OK) {
-        return tree->err;
-    }
+    TRY(tree->err);
     arena_init(&status->arena, ARENA_MAX); /* Copy to a new arena, to free replaced values. */
     status->fields = copy_of(status, &status->fields);
     status->gaps = copy_of(status, &status->gaps);

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/tree.h"
 #include "security/credential.h"
 
@@ -131,11 +132,8 @@ static enum err map_username(struct mapper *mapper)
 {
     const struct oidc_term *term = &mapper->issuer->username;
     struct doc value;
-    enum err err = value_of(mapper, term, &value);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(value_of(mapper, term, &value));
     if (!oidc_claims_is_name(&value, term->text) || value.count == 0) {
         return reject_value(mapper, term, "a valid user name");
     }
@@ -171,7 +169,8 @@ static enum err map_list(
     uint32_t count = value.type == DOC_ARRAY ? value.count : value.type != DOC_NULL;
 
     *out_list = doc_array();
-    for (uint32_t i = 0; err == ERR_OK && i < count; i++) {
+    TRY(err);
+    for (uint32_t i = 0; i < count; i++) {
         const struct doc *item = value.type == DOC_ARRAY ? &value.elements[i] : &value;
 
         if (!oidc_claims_is_name(item, prefix)) {
@@ -181,7 +180,7 @@ static enum err map_list(
             tree_append(&mapper->tree, out_list, prefixed(mapper, prefix, item));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err map_groups(struct mapper *mapper)
@@ -231,33 +230,31 @@ static enum err check_rule(
     struct mapper *mapper, const struct oidc_term *rule, const struct doc *variable)
 {
     struct doc value = doc_string(rule->text);
-    enum err err;
 
     if (rule->program == NULL) {
         return doc_is_equal(doc_get(variable, rule->claim), &value)
                    ? ERR_OK
                    : reject_value(mapper, rule, "the required value");
     }
-    err = evaluate(mapper, rule, variable, &value);
-    if (err == ERR_OK && !(value.type == DOC_BOOL && value.boolean)) {
+    TRY(evaluate(mapper, rule, variable, &value));
+    if (!(value.type == DOC_BOOL && value.boolean)) {
         return REJECT(mapper->error, "the rule '%.*s' failed%s%.*s", TEXT_OF(rule->source),
             rule->text.size > 0 ? ": " : "", TEXT_OF(rule->text));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err check_rules(struct mapper *mapper)
 {
     const struct oidc_issuer *issuer = mapper->issuer;
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < issuer->claim_rules.count; i++) {
-        err = check_rule(mapper, &issuer->claim_rules.items[i], &mapper->claims);
+    for (uint32_t i = 0; i < issuer->claim_rules.count; i++) {
+        TRY(check_rule(mapper, &issuer->claim_rules.items[i], &mapper->claims));
     }
-    for (uint32_t i = 0; err == ERR_OK && i < issuer->user_rules.count; i++) {
-        err = check_rule(mapper, &issuer->user_rules.items[i], &mapper->user);
+    for (uint32_t i = 0; i < issuer->user_rules.count; i++) {
+        TRY(check_rule(mapper, &issuer->user_rules.items[i], &mapper->user));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err oidc_claims_map(const struct oidc_issuer *issuer, const struct doc *claims,
@@ -268,17 +265,12 @@ enum err oidc_claims_map(const struct oidc_issuer *issuer, const struct doc *cla
     AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     AUTO(buffer_deinit) struct buffer packed = {.size_max = OIDC_USER_SIZE_MAX};
     struct mapper mapper = {.issuer = issuer, .user = doc_object(), .error = error};
-    enum err err = ERR_OK;
 
     tree_init(&mapper.tree, &scratch);
     mapper.tree.err = doc_copy(claims, &scratch, &mapper.claims);
     make_doubles(&mapper.claims);
-    for (size_t i = 0;
-         i < sizeof steps / sizeof steps[0] && err == ERR_OK && mapper.tree.err == ERR_OK; i++) {
-        err = steps[i](&mapper);
-    }
-    if (err != ERR_OK) {
-        return err;
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0] && mapper.tree.err == ERR_OK; i++) {
+        TRY(steps[i](&mapper));
     }
     tree_set(&mapper.tree, &mapper.user, "issuer", doc_string(issuer->url));
     tree_set_some(&mapper.tree, &mapper.user, "subject", tree_text(claims, "sub"));

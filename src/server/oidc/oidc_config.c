@@ -5,6 +5,7 @@
 
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/config/config_shape.h"
 #include "schema/groups/admissionregistration/webhook_config.h"
 #include "schema/syntax.h"
@@ -50,18 +51,17 @@ static enum err compile(
                              : (struct cel_variable){"claims", cel_type_of(CEL_MAP)};
     const struct cel_environment environment = {
         .variables = &variable, .count = 1, .has_escaped_keys = true};
-    enum err err;
 
     if (source.size == 0) {
         return error_set(error, ERR_INVALID, "an expression is required");
     }
     term->source = source;
-    err = cel_compile(source, &environment, &term->program, error);
-    if (err == ERR_OK && purpose != MAPPING && cel_program_type(term->program)->kind != CEL_BOOL &&
+    TRY(cel_compile(source, &environment, &term->program, error));
+    if (purpose != MAPPING && cel_program_type(term->program)->kind != CEL_BOOL &&
         cel_program_type(term->program)->kind != CEL_DYN) {
         return error_set(error, ERR_INVALID, "the expression must evaluate to bool");
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Mappings and rules ------------------------------------------------------------------------ */
@@ -96,15 +96,12 @@ static enum err read_mapping_fields(
     bool has_prefix = strcmp(name, "uid") != 0;
     bool is_set =
         strcmp(name, "username") == 0 || expression.size + tree_text(map, "claim").size > 0;
-    enum err err = check_shape(map, has_prefix ? keys : keys + 1, error);
 
-    if (err != ERR_OK || !is_set) {
-        return err;
+    TRY(check_shape(map, has_prefix ? keys : keys + 1, error));
+    if (!is_set) {
+        return ERR_OK;
     }
-    err = read_choice(map, "prefix", "message", term, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_choice(map, "prefix", "message", term, error));
     if (expression.size > 0) {
         return tree_at(map, "prefix") == NULL
                    ? compile(term, expression, MAPPING, error)
@@ -161,13 +158,8 @@ static enum err read_extra(const struct doc *map, struct oidc_term *term, struct
     enum err err = check_shape(map, keys, error);
 
     term->text = tree_text(map, "key");
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_extra_key(term->text, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(check_extra_key(term->text, error));
     return compile(term, tree_text(map, "valueExpression"), MAPPING, error);
 }
 
@@ -175,15 +167,9 @@ static enum err read_claim_rule(const struct doc *map, struct oidc_term *term, s
 {
     static const struct config_key keys[] = {{"claim", DOC_STRING}, {"requiredValue", DOC_STRING},
         {"expression", DOC_STRING}, {"message", DOC_STRING}, {NULL}};
-    enum err err = check_shape(map, keys, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_choice(map, "requiredValue", "message", term, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_shape(map, keys, error));
+    TRY(read_choice(map, "requiredValue", "message", term, error));
     return term->claim.size == 0 ? compile(term, tree_text(map, "expression"), CLAIM_RULE, error)
                                  : ERR_OK;
 }
@@ -195,7 +181,8 @@ static enum err read_user_rule(const struct doc *map, struct oidc_term *term, st
     enum err err = check_shape(map, keys, error);
 
     term->text = tree_text(map, "message");
-    return err == ERR_OK ? compile(term, tree_text(map, "expression"), USER_RULE, error) : err;
+    TRY(err);
+    return compile(term, tree_text(map, "expression"), USER_RULE, error);
 }
 
 /* Whether an earlier entry has the same text under `key`. */
@@ -272,17 +259,9 @@ static enum err read_mappings(
     enum err err = check_shape(map, keys, error);
 
     error_prefix(error, "claimMappings");
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_mapping(map, "username", &issuer->username, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_mapping(map, "groups", &issuer->groups, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(read_mapping(map, "username", &issuer->username, error));
+    TRY(read_mapping(map, "groups", &issuer->groups, error));
     return read_mapping(map, "uid", &issuer->uid, error);
 }
 
@@ -345,21 +324,13 @@ static enum err read_issuer_fields(
 
     issuer->audiences = tree_at(map, "audiences");
     issuer->authority = tree_text(map, "certificateAuthority");
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_urls(arena, map, issuer, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_audiences(issuer->audiences, tree_text(map, "audienceMatchPolicy"), error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(read_urls(arena, map, issuer, error));
+    TRY(check_audiences(issuer->audiences, tree_text(map, "audienceMatchPolicy"), error));
     if (issuer->authority.size > 0 && !pki_has_certificate(issuer->authority)) {
-        err = error_set(error, ERR_INVALID, "certificateAuthority: expected certificates in PEM");
+        return error_set(error, ERR_INVALID, "certificateAuthority: expected certificates in PEM");
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_issuer(
@@ -379,21 +350,12 @@ static enum err read_jwt(
     static const struct list_form forms[] = {{"claimMappings.extra", read_extra},
         {"claimValidationRules", read_claim_rule}, {"userValidationRules", read_user_rule}};
     struct oidc_terms *const lists[] = {&issuer->extra, &issuer->claim_rules, &issuer->user_rules};
-    enum err err = check_shape(jwt, keys, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_issuer(arena, tree_at(jwt, "issuer"), issuer, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_mappings(tree_at(jwt, "claimMappings"), issuer, error);
-    for (size_t i = 0; err == ERR_OK && i < sizeof forms / sizeof forms[0]; i++) {
-        err = read_list(arena, jwt, forms[i], lists[i], error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(check_shape(jwt, keys, error));
+    TRY(read_issuer(arena, tree_at(jwt, "issuer"), issuer, error));
+    TRY(read_mappings(tree_at(jwt, "claimMappings"), issuer, error));
+    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
+        TRY(read_list(arena, jwt, forms[i], lists[i], error));
     }
     return check_email(issuer, error);
 }
@@ -423,7 +385,7 @@ static enum err read_file(const struct doc *file, struct oidc_config *config, st
         {"jwt", DOC_ARRAY}, {"anonymous", DOC_OBJECT}, {NULL}};
     const struct doc *list = tree_at(file, "jwt");
     struct bytes version = tree_text(file, "apiVersion");
-    enum err err;
+    enum err err = ERR_OK;
 
     if (!text_is(tree_text(file, "kind"), "AuthenticationConfiguration") ||
         !(text_is(version, "apiserver.config.k8s.io/v1") ||
@@ -432,7 +394,7 @@ static enum err read_file(const struct doc *file, struct oidc_config *config, st
             "expected the kind AuthenticationConfiguration and the apiVersion "
             "apiserver.config.k8s.io/v1 or v1beta1");
     }
-    err = check_shape(file, keys, error);
+    TRY(check_shape(file, keys, error));
     for (uint32_t i = 0; err == ERR_OK && i < tree_count(list); i++) {
         err =
             read_jwt(&config->arena, &list->elements[i], &config->issuers[config->count++], error);
@@ -443,7 +405,8 @@ static enum err read_file(const struct doc *file, struct oidc_config *config, st
         }
         error_prefix(error, "jwt[%u]", i);
     }
-    return err == ERR_OK ? read_anonymous(tree_at(file, "anonymous"), config, error) : err;
+    TRY(err);
+    return read_anonymous(tree_at(file, "anonymous"), config, error);
 }
 
 enum err oidc_config_parse(struct bytes text, struct oidc_config **out_config, struct error *error)

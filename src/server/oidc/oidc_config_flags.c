@@ -5,6 +5,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/groups/admissionregistration/webhook_config.h"
 #include "schema/tree.h"
 #include "security/jose/jws.h"
@@ -64,7 +65,6 @@ enum err oidc_config_check_flags(
     const struct oidc_flags *flags, unsigned *out_algorithms, struct error *error)
 {
     const char *problem;
-    enum err err;
 
     if (!has_short_form(flags)) {
         *out_algorithms = (1u << JWS_ALGORITHMS) - 1;
@@ -82,10 +82,8 @@ enum err oidc_config_check_flags(
     if (problem != NULL) {
         return error_set(error, ERR_INVALID, "--oidc-issuer-url: %s", problem);
     }
-    err = check_required_claims(text_or(flags->required_claim, ""), error);
-    return err == ERR_OK
-               ? read_algorithms(text_or(flags->signing_algs, "RS256"), out_algorithms, error)
-               : err;
+    TRY(check_required_claims(text_or(flags->required_claim, ""), error));
+    return read_algorithms(text_or(flags->signing_algs, "RS256"), out_algorithms, error);
 }
 
 static struct doc mapping(struct tree *tree, struct bytes claim, struct bytes prefix)
@@ -149,5 +147,6 @@ enum err oidc_config_write_flags(
     tree_set(&tree, &file, "apiVersion", doc_text("apiserver.config.k8s.io/v1"));
     tree_set(&tree, &file, "kind", doc_text("AuthenticationConfiguration"));
     tree_set(&tree, &file, "jwt", list);
-    return tree.err == ERR_OK ? doc_json_encode(&file, DOC_JSON_COMPACT, out_text) : tree.err;
+    TRY(tree.err);
+    return doc_json_encode(&file, DOC_JSON_COMPACT, out_text);
 }

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/tree.h"
 
 enum {
@@ -88,19 +89,10 @@ static enum err discover_keys(struct oidc_fetch *fetch, CURL *curl, struct arena
     struct bytes *url, struct jws_keys **out_keys, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = JWS_KEYS_SIZE_MAX};
-    enum err err = get(fetch->lib, curl, *url, &body, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_discovery(fetch, buffer_bytes(&body), arena, url, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = get(fetch->lib, curl, *url, &body, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(get(fetch->lib, curl, *url, &body, error));
+    TRY(read_discovery(fetch, buffer_bytes(&body), arena, url, error));
+    TRY(get(fetch->lib, curl, *url, &body, error));
     return jws_keys_parse(buffer_bytes(&body), out_keys, error);
 }
 
@@ -163,7 +155,8 @@ enum err oidc_fetch_json(struct oidc_fetch *fetch, const struct oidc_request *re
     (void)lib->curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     lib->curl_easy_cleanup(curl);
     if (doc_json_decode(buffer_bytes(&body), arena, out_doc, NULL) != ERR_OK) {
-        return err != ERR_OK ? err : error_set(error, ERR_MALFORMED, "the response is not JSON");
+        TRY(err);
+        return error_set(error, ERR_MALFORMED, "the response is not JSON");
     }
     return tree_text(out_doc, "error").size == 0
                ? err

@@ -10,6 +10,7 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/tree.h"
 #include "security/pki.h"
@@ -99,11 +100,8 @@ static enum err authenticate(
     const struct oidc_issuer *issuer;
     struct oidc_provider *provider;
     struct jws jws;
-    enum err err = jws_parse(request->token, arena, &jws, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(jws_parse(request->token, arena, &jws, error));
     issuer = oidc_config_find(host->config, tree_text(&jws.claims, "iss"));
     if (issuer == NULL) {
         return error_set(error, ERR_UNAUTHORIZED, "the token's issuer is not configured");
@@ -112,10 +110,7 @@ static enum err authenticate(
         return error_set(error, ERR_UNAUTHORIZED, "%s is not among --oidc-signing-algs",
             jws_algorithm_name(jws.algorithm));
     }
-    err = oidc_claims_check(issuer, &jws.claims, env_wall_ms(host->env), error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(oidc_claims_check(issuer, &jws.claims, env_wall_ms(host->env), error));
     provider = host->providers[issuer - host->config->issuers];
     return jws_keys_verify(provider->keys, &jws)
                ? oidc_claims_map(issuer, &jws.claims, &request->arena, &request->user, error)
@@ -269,10 +264,11 @@ static enum err read_text(
         }
         error_prefix(error, "--oidc-ca-file");
     }
-    if (err == ERR_OK && oidc_config_write_flags(flags, authority, out_text) != ERR_OK) {
-        err = error_set(error, ERR_INVALID, "the --oidc-* flags are too long, or are not UTF-8");
+    TRY(err);
+    if (oidc_config_write_flags(flags, authority, out_text) != ERR_OK) {
+        return error_set(error, ERR_INVALID, "the --oidc-* flags are too long, or are not UTF-8");
     }
-    return err;
+    return ERR_OK;
 }
 
 static void on_download_finished(void *data)
@@ -349,7 +345,8 @@ static enum err parse_and_adopt(struct oidc_host *host, struct bytes text, struc
             error_set(error, ERR_INVALID, "anonymous and --anonymous-auth are mutually exclusive");
     }
     error_prefix(error, "%s", path != NULL ? path : "the --oidc-* flags");
-    return err == ERR_OK ? adopt(host, &config, error) : err;
+    TRY(err);
+    return adopt(host, &config, error);
 }
 
 static void read_file(struct env_job *job)
@@ -431,25 +428,19 @@ static void on_tick(void *data)
 
 static enum err start(struct oidc_host *host, struct error *error)
 {
-    enum err err = oidc_config_check_flags(&host->flags, &host->algorithms, error);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = libcurl_load(&host->lib, error);
-        host->has_lib = err == ERR_OK;
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(oidc_config_check_flags(&host->flags, &host->algorithms, error));
+    err = libcurl_load(&host->lib, error);
+    host->has_lib = err == ERR_OK;
+    TRY(err);
     if (gate_create(&host->gate) != ERR_OK || env_posix_create(&host->env) != ERR_OK ||
         env_worker_create(host->env, "oidc-file", &host->reader) != ERR_OK ||
         env_timer_create(host->env, on_tick, host, &host->timer) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
     read_file(&host->reading);
-    err = load(host, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(load(host, error));
     publish_metrics(host);
     env_timer_start(host->timer, OIDC_HOST_TICK_MS, OIDC_HOST_TICK_MS);
     err = env_posix_thread_start(host->env, "oidc", &host->thread);

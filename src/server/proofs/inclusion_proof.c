@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/doc_json.h"
+#include "base/try.h"
 #include "schema/history/history_field.h"
 #include "schema/tree.h"
 
@@ -16,7 +17,9 @@ static void set_binary(struct tree *tree, struct doc *object, const char *key, s
     AUTO(buffer_deinit) struct buffer text = {.size_max = INCLUSION_PROOF_SIZE_MAX};
     enum err err = base64_encode(bytes, &text);
 
-    tree->err = tree->err == ERR_OK ? err : tree->err;
+    if (tree->err == ERR_OK) {
+        tree->err = err;
+    }
     tree_set(tree, object, key, tree_copy_text(tree, buffer_bytes(&text)));
 }
 
@@ -41,7 +44,8 @@ enum err inclusion_proof_encode(
         set_proof(&tree, &object, KEY_OF(InclusionProof.consistency), &inclusion_proof->prefix);
     }
     SET_TEXT(&tree, &object, InclusionProof.since, inclusion_proof->since);
-    return tree.err == ERR_OK ? doc_json_encode(&object, DOC_JSON_COMPACT, out_text) : tree.err;
+    TRY(tree.err);
+    return doc_json_encode(&object, DOC_JSON_COMPACT, out_text);
 }
 
 /* A missing field decodes as empty. */
@@ -49,12 +53,9 @@ static enum err get_binary(
     const struct doc *object, const char *key, struct arena *arena, struct bytes *out_bytes)
 {
     AUTO(buffer_deinit) struct buffer bytes = {.size_max = INCLUSION_PROOF_SIZE_MAX};
-    enum err err = base64_decode(tree_text(object, key), &bytes);
     uint8_t *copy;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(base64_decode(tree_text(object, key), &bytes));
     copy = arena_alloc(arena, bytes.size + 1);
     if (copy == NULL) {
         return ERR_NO_MEMORY;
@@ -70,11 +71,8 @@ static enum err get_proof(
     const struct doc *object, const char *key, struct arena *arena, struct merkle_proof *out_proof)
 {
     struct bytes hashes = {0};
-    enum err err = get_binary(object, key, arena, &hashes);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(get_binary(object, key, arena, &hashes));
     if (hashes.size % ENTRY_HASH_SIZE != 0 || hashes.size > sizeof out_proof->hashes) {
         return ERR_MALFORMED;
     }
@@ -86,19 +84,9 @@ static enum err get_proof(
 static enum err read_fields(
     const struct doc *object, struct arena *arena, struct inclusion_proof *proof)
 {
-    enum err err = get_binary(object, KEY_OF(InclusionProof.content), arena, &proof->content);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = get_proof(object, KEY_OF(InclusionProof.inclusion), arena, &proof->inclusion);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = get_proof(object, KEY_OF(InclusionProof.consistency), arena, &proof->prefix);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(get_binary(object, KEY_OF(InclusionProof.content), arena, &proof->content));
+    TRY(get_proof(object, KEY_OF(InclusionProof.inclusion), arena, &proof->inclusion));
+    TRY(get_proof(object, KEY_OF(InclusionProof.consistency), arena, &proof->prefix));
     proof->entry = (uint64_t)GET_INT(object, InclusionProof.entry);
     proof->checkpoint = GET_TEXT(object, InclusionProof.checkpoint);
     proof->since = GET_TEXT(object, InclusionProof.since);
@@ -110,13 +98,12 @@ enum err inclusion_proof_decode(struct bytes text, struct arena *arena,
 {
     struct inclusion_proof inclusion_proof = {0};
     struct doc object;
-    enum err err = text.size > INCLUSION_PROOF_SIZE_MAX
-                       ? error_set(error, ERR_TOO_BIG, "the proof is too long")
-                       : doc_json_decode(text, arena, &object, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
+    if (text.size > INCLUSION_PROOF_SIZE_MAX) {
+        return error_set(error, ERR_TOO_BIG, "the proof is too long");
     }
+    TRY(doc_json_decode(text, arena, &object, error));
     err = read_fields(&object, arena, &inclusion_proof);
     if (err != ERR_OK) {
         return error_set(error, err, "not a valid proof");
@@ -153,9 +140,7 @@ enum err inclusion_proof_check(const struct inclusion_proof *inclusion_proof,
         inclusion_proof_open(key, inclusion_proof->checkpoint, "the checkpoint", out_log, error);
 
     *out_since = (struct checkpoint){0};
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (!merkle_has_entry(&inclusion_proof->inclusion, inclusion_proof->entry, &leaf, out_log->size,
             &out_log->root)) {
         return error_set(error, ERR_CORRUPT,
@@ -165,11 +150,8 @@ enum err inclusion_proof_check(const struct inclusion_proof *inclusion_proof,
     if (inclusion_proof->since.size == 0) {
         return ERR_OK;
     }
-    err = inclusion_proof_open(
-        key, inclusion_proof->since, "the earlier checkpoint", out_since, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(inclusion_proof_open(
+        key, inclusion_proof->since, "the earlier checkpoint", out_since, error));
     return merkle_has_prefix(&inclusion_proof->prefix, out_since->size, &out_since->root,
                out_log->size, &out_log->root)
                ? ERR_OK

@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/proofs/inclusion_proof.h"
 #include "server/proofs/witness_request.h"
 
@@ -42,11 +43,9 @@ static enum err read_leaves(
 {
     struct merkle_hash left[MERKLE_SPAN];
     struct hashing hashing = {.hashes = out_hashes, .limit = count};
-    enum err err = log->ops->tree_leaves(log->archive, span, left, &hashing.count);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(log->ops->tree_leaves(log->archive, span, left, &hashing.count));
     hashing.count = hashing.count < count ? hashing.count : count;
     memcpy(out_hashes, left, hashing.count * sizeof *left);
     if (hashing.count == count) {
@@ -66,11 +65,9 @@ static enum err read_root(const struct past_log *log, uint64_t span, struct merk
     if (err != ERR_NOT_FOUND) {
         return err;
     }
-    err = read_leaves(log, span, MERKLE_SPAN, leaves);
-    if (err == ERR_OK) {
-        *out_root = merkle_fold(leaves, MERKLE_SPAN);
-    }
-    return err;
+    TRY(read_leaves(log, span, MERKLE_SPAN, leaves));
+    *out_root = merkle_fold(leaves, MERKLE_SPAN);
+    return ERR_OK;
 }
 
 enum err prover_read_tile(const struct past_log *log, unsigned level, uint64_t tile, uint32_t count,
@@ -85,11 +82,10 @@ enum err prover_read_tile(const struct past_log *log, unsigned level, uint64_t t
     if (err != ERR_NOT_FOUND) {
         return err;
     }
-    err = ERR_OK;
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
-        err = read_root(log, tile * MERKLE_SPAN + i, &out_hashes[i]);
+    for (uint32_t i = 0; i < count; i++) {
+        TRY(read_root(log, tile * MERKLE_SPAN + i, &out_hashes[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_hashes(
@@ -105,15 +101,9 @@ static enum err write_checkpoint(struct context *context, struct buffer *out)
     AUTO(buffer_deinit) struct buffer text = {.size_max = NOTE_SIZE_MAX};
     struct checkpoint checkpoint = {
         .origin = bytes_of_string(note_key_name(context->key)), .size = context->tree.size};
-    enum err err = merkle_root(&context->tree, &checkpoint.root);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = checkpoint_encode(&checkpoint, &text);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(merkle_root(&context->tree, &checkpoint.root));
+    TRY(checkpoint_encode(&checkpoint, &text));
     return note_sign(context->key, buffer_bytes(&text), out);
 }
 
@@ -129,9 +119,8 @@ static enum err answer_key(struct context *context, struct bytes rest)
 
 static enum err take_content(void *data, const struct archive_entry *entry)
 {
-    enum err err = merkle_content(&entry->entry, data);
-
-    return err == ERR_OK ? ERR_CANCELED : err;
+    TRY(merkle_content(&entry->entry, data));
+    return ERR_CANCELED;
 }
 
 static enum err find_content(struct context *context, uint64_t index, struct buffer *out)
@@ -165,7 +154,6 @@ static enum err answer_proof(struct context *context, struct bytes rest)
     struct inclusion_proof inclusion_proof = {0};
     struct bytes entry = {0};
     uint64_t before = 0;
-    enum err err;
 
     if (!text_next(&rest, '/', &entry) || !text_read_uint(entry, &inclusion_proof.entry) ||
         (rest.size > 0 && (!text_read_uint(rest, &before) || before == 0))) {
@@ -176,21 +164,12 @@ static enum err answer_proof(struct context *context, struct bytes rest)
             "entry %" PRIu64 " does not exist: the last is %" PRIu64, inclusion_proof.entry,
             context->tree.size);
     }
-    err = find_content(context, inclusion_proof.entry, &content);
-    if (err != ERR_OK) {
-        return err;
+    TRY(find_content(context, inclusion_proof.entry, &content));
+    TRY(merkle_prove_entry(&context->tree, inclusion_proof.entry, &inclusion_proof.inclusion));
+    if (before > 0) {
+        TRY(prove_prefix(context, before, &inclusion_proof.prefix));
     }
-    err = merkle_prove_entry(&context->tree, inclusion_proof.entry, &inclusion_proof.inclusion);
-    if (err == ERR_OK && before > 0) {
-        err = prove_prefix(context, before, &inclusion_proof.prefix);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = write_checkpoint(context, &note);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(write_checkpoint(context, &note));
     inclusion_proof.content = buffer_bytes(&content);
     inclusion_proof.checkpoint = buffer_bytes(&note);
     return inclusion_proof_encode(&inclusion_proof, &arena, context->out);
@@ -202,7 +181,6 @@ static enum err answer_witness(struct context *context, struct bytes rest)
     struct witness_request request = {0};
     struct bytes old = {0};
     uint64_t size = context->tree.size;
-    enum err err = ERR_OK;
 
     if (!text_next(&rest, '/', &old) || !text_read_uint(old, &request.old) ||
         (rest.size > 0 && !text_read_uint(rest, &size)) || size == 0 || size > context->tree.size) {
@@ -210,13 +188,11 @@ static enum err answer_witness(struct context *context, struct bytes rest)
     }
     context->tree.size = size;
     if (request.old > 0) {
-        err = prove_prefix(context, request.old, &request.proof);
+        TRY(prove_prefix(context, request.old, &request.proof));
     }
-    if (err == ERR_OK) {
-        err = write_checkpoint(context, &note);
-    }
+    TRY(write_checkpoint(context, &note));
     request.note = buffer_bytes(&note);
-    return err == ERR_OK ? witness_request_encode(&request, context->out) : err;
+    return witness_request_encode(&request, context->out);
 }
 
 /* -- Tiles ------------------------------------------------------------------------------------- */
@@ -264,15 +240,10 @@ static enum err add_to_bundle(void *data, const struct archive_entry *entry)
 {
     struct bundling *bundling = data;
     size_t at = bundling->out->size;
-    enum err err = buffer_append(bundling->out, "\0\0", 2);
     size_t size;
 
-    if (err == ERR_OK) {
-        err = merkle_content(&entry->entry, bundling->out);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(bundling->out, "\0\0", 2));
+    TRY(merkle_content(&entry->entry, bundling->out));
     size = bundling->out->size - at - 2;
     if (size > BUNDLE_ENTRY_MAX) {
         return ERR_TOO_BIG;
@@ -317,7 +288,8 @@ static enum err answer_tile(struct context *context, struct bytes rest)
     if (err == ERR_INVALID) {
         return ERR_NOT_FOUND;
     }
-    return err == ERR_OK ? buffer_append(context->out, hashes, count * sizeof *hashes) : err;
+    TRY(err);
+    return buffer_append(context->out, hashes, count * sizeof *hashes);
 }
 
 /* -- Routing ----------------------------------------------------------------------------------- */

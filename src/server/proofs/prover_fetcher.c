@@ -6,6 +6,7 @@
 #include "base/backoff.h"
 #include "base/pack.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 enum { TICK_MS = 500, REST_TICKS_MAX = 120, PATH_SIZE = 64 };
 
@@ -51,14 +52,13 @@ static enum err store_answer(
 {
     struct prover_fetcher *fetcher = LIST_ITEM(job, struct prover_fetcher, job);
     struct bytes answer = buffer_bytes(&fetcher->answer);
-    enum err err = ERR_OK;
 
     (void)ops;
     if (answer.size > 0) {
-        err = fetcher->tile.count == 0 ? tree_transfer_mark(archive, answer)
-                                       : tree_transfer_put(archive, &fetcher->tile, answer);
+        TRY(fetcher->tile.count == 0 ? tree_transfer_mark(archive, answer)
+                                     : tree_transfer_put(archive, &fetcher->tile, answer));
     }
-    return err == ERR_OK ? tree_transfer_find_missing(archive, &fetcher->tile) : err;
+    return tree_transfer_find_missing(archive, &fetcher->tile);
 }
 
 static void on_stored(struct store_job *job, enum err result)
@@ -144,10 +144,9 @@ enum err prover_fetcher_open(struct prover_fetcher *fetcher)
 
     buffer_init(&fetcher->arguments, (size_t)2 * PATH_SIZE);
     buffer_init(&fetcher->answer, REPLY_PAYLOAD_MAX);
-    if (err == ERR_OK) {
-        env_timer_start(fetcher->timer, TICK_MS, TICK_MS);
-    }
-    return err;
+    TRY(err);
+    env_timer_start(fetcher->timer, TICK_MS, TICK_MS);
+    return ERR_OK;
 }
 
 void prover_fetcher_hurry(struct prover_fetcher *fetcher)

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "base/try.h"
 #include "server/proofs/inclusion_proof.h"
 
 #define TAIL_MAX (4u * NOTE_SIZE_MAX)
@@ -24,14 +25,9 @@ static enum err read_tail(struct witness *witness)
     if (base == NULL) {
         return ERR_NO_MEMORY;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_file_read(witness->file, witness->size > TAIL_MAX ? witness->size - TAIL_MAX : 0,
-        base, TAIL_MAX, &size);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(env_file_read(witness->file, witness->size > TAIL_MAX ? witness->size - TAIL_MAX : 0, base,
+        TAIL_MAX, &size));
     buffer_commit(&witness->tail, size);
     return ERR_OK;
 }
@@ -56,9 +52,9 @@ static enum err append(struct witness *witness, struct bytes note)
     const struct buffer *tail = &witness->tail;
     bool is_ended = tail->size > 0 && tail->base[tail->size - 1] == '\n';
     const struct bytes parts[] = {bytes_of("\n\n", tail->size == 0 ? 0 : is_ended ? 1 : 2), note};
-    enum err err = env_file_write(witness->file, witness->size, parts, 2);
 
-    return err == ERR_OK ? env_file_sync(witness->file) : err;
+    TRY(env_file_write(witness->file, witness->size, parts, 2));
+    return env_file_sync(witness->file);
 }
 
 static void add_checkpoint(
@@ -100,16 +96,10 @@ static void add_checkpoint(
 static enum err open_witness(
     struct witness *witness, struct env *env, const char *path, struct witness_response *answer)
 {
-    enum err err =
-        env_file_open(env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &witness->file, &answer->error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_tail(witness);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_file_open(env, path, ENV_FILE_CREATE | ENV_FILE_LOCK, &witness->file, &answer->error));
+    TRY(read_tail(witness));
     err = read_last(witness, &answer->error);
     answer->verdict = err == ERR_CORRUPT ? WITNESS_CONTRADICTS : WITNESS_UNREACHABLE;
     return err;

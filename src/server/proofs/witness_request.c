@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/text.h"
+#include "base/try.h"
 
 #define OLD "old "
 
@@ -16,21 +17,15 @@ enum err witness_request_encode(const struct witness_request *request, struct bu
 {
     char line[NUMBER_SIZE];
     int size = snprintf(line, sizeof line, OLD "%" PRIu64 "\n", request->old);
-    enum err err = buffer_append(out_text, line, (size_t)size);
 
-    for (uint32_t i = 0; i < request->proof.count && err == ERR_OK; i++) {
+    TRY(buffer_append(out_text, line, (size_t)size));
+    for (uint32_t i = 0; i < request->proof.count; i++) {
         const struct merkle_hash *hash = &request->proof.hashes[i];
 
-        err = base64_encode(bytes_of(hash->bytes, sizeof hash->bytes), out_text);
-        err = err == ERR_OK ? buffer_append(out_text, "\n", 1) : err;
+        TRY(base64_encode(bytes_of(hash->bytes, sizeof hash->bytes), out_text));
+        TRY(buffer_append(out_text, "\n", 1));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(out_text, "\n", 1);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out_text, "\n", 1));
     return buffer_append(out_text, request->note.base, request->note.size);
 }
 

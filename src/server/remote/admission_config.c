@@ -5,6 +5,7 @@
 #include "base/base64.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/config/config_shape.h"
 #include "schema/config/plugin_config.h"
 #include "schema/tree.h"
@@ -59,10 +60,7 @@ static enum err read_yaml(
         return error_set(loader->error, ERR_INVALID, "expected the name of a file");
     }
     *path = (const char *)joined.base;
-    err = data_dir_read_path(loader->env, *path, &text, loader->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read_path(loader->env, *path, &text, loader->error));
     err = doc_yaml_decode(buffer_bytes(&text), loader->arena, out_doc, loader->error);
     if (err != ERR_OK) {
         error_prefix(loader->error, "%s", *path);
@@ -117,20 +115,18 @@ static enum err add_users(
     struct loader *loader, const char *path, enum webhook_type type, struct bytes name)
 {
     struct doc config = doc_null();
-    enum err err = read_yaml(loader, &path, on_host(loader, name), &config);
-    const struct doc *users = tree_at(&config, "users");
+    const struct doc *users;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_yaml(loader, &path, on_host(loader, name), &config));
+    users = tree_at(&config, "users");
     if (users == NULL || users->type != DOC_ARRAY || users->count > ADMISSION_CONFIG_USERS_MAX) {
         return error_set(loader->error, ERR_INVALID,
             "%s: expected a kubeconfig with at most %u users", path, ADMISSION_CONFIG_USERS_MAX);
     }
-    for (uint32_t i = 0; err == ERR_OK && i < users->count; i++) {
-        err = add_user(loader, path, type, &users->elements[i]);
+    for (uint32_t i = 0; i < users->count; i++) {
+        TRY(add_user(loader, path, type, &users->elements[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err add_plugin(struct loader *loader, const char *path, const struct doc *plugin)
@@ -143,11 +139,8 @@ static enum err add_plugin(struct loader *loader, const char *path, const struct
     const struct doc *configuration = tree_at(plugin, "configuration");
     bool is_mutating = text_is(name, "MutatingAdmissionWebhook");
     struct doc in_file = doc_null();
-    enum err err = config_shape_check(plugin, keys, ADMISSION_CONFIG_USERS_MAX, loader->error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(config_shape_check(plugin, keys, ADMISSION_CONFIG_USERS_MAX, loader->error));
     if (!is_mutating && !text_is(name, "ValidatingAdmissionWebhook") &&
         !plugin_config_is_known(name)) {
         return error_set(loader->error, ERR_INVALID,
@@ -156,21 +149,18 @@ static enum err add_plugin(struct loader *loader, const char *path, const struct
             TEXT_OF(name));
     }
     if (configuration == NULL) {
-        err = read_yaml(loader, &path, on_host(loader, tree_text(plugin, "path")), &in_file);
+        TRY(read_yaml(loader, &path, on_host(loader, tree_text(plugin, "path")), &in_file));
         configuration = &in_file;
-    }
-    if (err != ERR_OK) {
-        return err;
     }
     if (plugin_config_is_known(name)) {
         return plugin_config_parse(
             name, configuration, loader->arena, loader->settings, loader->error);
     }
-    err = config_shape_check(configuration, inner_keys, ADMISSION_CONFIG_USERS_MAX, loader->error);
+    TRY(config_shape_check(configuration, inner_keys, ADMISSION_CONFIG_USERS_MAX, loader->error));
     name = tree_text(configuration, "kubeConfigFile");
-    return err == ERR_OK && name.size > 0
+    return name.size > 0
                ? add_users(loader, path, is_mutating ? WEBHOOK_MUTATING : WEBHOOK_VALIDATING, name)
-               : err;
+               : ERR_OK;
 }
 
 static enum err add_plugins(struct loader *loader, const char *path, const struct doc *config)
@@ -178,21 +168,21 @@ static enum err add_plugins(struct loader *loader, const char *path, const struc
     static const struct config_key keys[] = {
         {"apiVersion", DOC_STRING}, {"kind", DOC_STRING}, {"plugins", DOC_ARRAY}, {0}};
     const struct doc *plugins = tree_at(config, "plugins");
-    enum err err = config_shape_check(config, keys, ADMISSION_CONFIG_USERS_MAX, loader->error);
 
-    if (err == ERR_OK && !text_is(tree_text(config, "kind"), "AdmissionConfiguration")) {
+    TRY(config_shape_check(config, keys, ADMISSION_CONFIG_USERS_MAX, loader->error));
+    if (!text_is(tree_text(config, "kind"), "AdmissionConfiguration")) {
         return error_set(loader->error, ERR_INVALID, "kind: expected AdmissionConfiguration");
     }
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(plugins); i++) {
+    for (uint32_t i = 0; i < tree_count(plugins); i++) {
         for (uint32_t j = 0; j < i; j++) {
             if (bytes_are_equal(tree_text(&plugins->elements[i], "name"),
                     tree_text(&plugins->elements[j], "name"))) {
                 return error_set(loader->error, ERR_INVALID, "plugins[%u]: duplicate name", i);
             }
         }
-        err = add_plugin(loader, path, &plugins->elements[i]);
+        TRY(add_plugin(loader, path, &plugins->elements[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err admission_config_load(struct env *env, struct admission_config_file file,
@@ -206,11 +196,9 @@ enum err admission_config_load(struct env *env, struct admission_config_file fil
         .error = error};
     const char *path = file.path, *read = "";
     struct doc config = doc_null();
-    enum err err = read_yaml(&loader, &read, bytes_of_string(path), &config);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_yaml(&loader, &read, bytes_of_string(path), &config));
     for (enum cluster_setting i = SETTING_POD_SECURITY_DEFAULTS; i < SETTING_COUNT; i++) {
         settings->values[i] = bytes_of_string("");
     }

@@ -5,6 +5,7 @@
 #include "base/base64.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/config/config_shape.h"
 #include "schema/field/field.h"
 #include "schema/tree.h"
@@ -103,12 +104,8 @@ static enum err decode_cluster(const struct doc *cluster, bool is_api, struct ar
     config->server = tree_text(cluster, "server");
     config->proxy = tree_text(cluster, "proxy-url");
     config->skips_verification = tree_is_true(cluster, "insecure-skip-tls-verify");
-    if (err == ERR_OK) {
-        err = decode_pem(cluster, "certificate-authority", arena, &config->authority, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(decode_pem(cluster, "certificate-authority", arena, &config->authority, error));
     if (!text_begins(config->server, "https://") && !text_begins(config->server, "http://")) {
         return error_set(error, ERR_INVALID, "server: expected an https:// or http:// URL");
     }
@@ -125,11 +122,8 @@ static enum err check_exec(const struct doc *exec, struct error *error)
         {"args", DOC_ARRAY}, {"env", DOC_ARRAY}, {"installHint", DOC_STRING},
         {"provideClusterInfo", DOC_BOOL}, {"interactiveMode", DOC_STRING}, {0}};
     struct bytes version = tree_text(exec, "apiVersion");
-    enum err err = check_keys(exec, keys, true, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_keys(exec, keys, true, error));
     if (!text_is(version, "client.authentication.k8s.io/v1") &&
         !text_is(version, "client.authentication.k8s.io/v1beta1")) {
         return error_set(
@@ -174,11 +168,9 @@ static enum err decode_user(const struct doc *user, bool is_api, struct arena *a
         {"client-key", DOC_STRING}, {"client-key-data", DOC_STRING}, {"token", DOC_STRING},
         {"tokenFile", DOC_STRING}, {"username", DOC_STRING}, {"password", DOC_STRING},
         {"as-user-extra", DOC_OBJECT}, {"extensions", DOC_ARRAY}, {0}};
-    enum err err = check_keys(user, is_api ? keys : keys + 1, is_api, error);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_keys(user, is_api ? keys : keys + 1, is_api, error));
     if (refuse_unsupported(user, error) != ERR_OK) {
         return ERR_INVALID;
     }
@@ -191,17 +183,9 @@ static enum err decode_user(const struct doc *user, bool is_api, struct arena *a
     config->token.file = tree_text(user, "tokenFile");
     config->username = tree_text(user, "username");
     config->password = tree_text(user, "password");
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = decode_pem(user, "client-certificate", arena, &config->certificate, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = decode_pem(user, "client-key", arena, &config->key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(decode_pem(user, "client-certificate", arena, &config->certificate, error));
+    TRY(decode_pem(user, "client-key", arena, &config->key, error));
     if (is_given(&config->certificate) != is_given(&config->key)) {
         return error_set(
             error, ERR_INVALID, "client-certificate and client-key must be set together");
@@ -252,15 +236,9 @@ enum err client_config_decode(struct bytes text, const struct client_config_opti
 {
     struct client_config config = {0};
     struct doc doc;
-    enum err err = doc_yaml_decode(text, arena, &doc, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = decode_context(&doc, options, arena, &config, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_yaml_decode(text, arena, &doc, error));
+    TRY(decode_context(&doc, options, arena, &config, error));
     *out_config = config;
     return ERR_OK;
 }
@@ -300,13 +278,13 @@ static enum err load_pem(const struct loading *loading, const char *name,
     struct client_config_value *value, struct error *error)
 {
     static const char mark[] = "-----BEGIN ";
-    enum err err = load_value(loading, value, error);
 
-    if (err == ERR_OK && value->data.size > 0 &&
+    TRY(load_value(loading, value, error));
+    if (value->data.size > 0 &&
         memmem(value->data.base, value->data.size, mark, sizeof mark - 1) == NULL) {
         return error_set(error, ERR_INVALID, "%s: expected PEM", name);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err load_token(
@@ -318,30 +296,21 @@ static enum err load_token(
     while (token->size > 0 && token->base[token->size - 1] <= ' ') {
         token->size--;
     }
-    for (size_t i = 0; err == ERR_OK && i < token->size; i++) {
+    TRY(err);
+    for (size_t i = 0; i < token->size; i++) {
         if (token->base[i] < ' ' || token->base[i] > '~') {
             return error_set(error, ERR_INVALID, "token: expected one line of ASCII");
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err load_files(
     const struct loading *loading, struct client_config *config, struct error *error)
 {
-    enum err err = load_pem(loading, "certificate-authority", &config->authority, error);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = load_pem(loading, "client-certificate", &config->certificate, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = load_pem(loading, "client-key", &config->key, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(load_pem(loading, "certificate-authority", &config->authority, error));
+    TRY(load_pem(loading, "client-certificate", &config->certificate, error));
+    TRY(load_pem(loading, "client-key", &config->key, error));
     return load_token(loading, &config->token, error);
 }
 
@@ -356,11 +325,10 @@ enum err client_config_load_user(struct env *env, const char *path, const struct
     struct arena *arena, struct client_config *out_config, struct error *error)
 {
     const struct loading loading = {.env = env, .arena = arena, .dir = client_config_dir(path)};
-    enum err err;
 
     *out_config = (struct client_config){0};
-    err = decode_user(user, false, arena, out_config, error);
-    return err == ERR_OK ? load_files(&loading, out_config, error) : err;
+    TRY(decode_user(user, false, arena, out_config, error));
+    return load_files(&loading, out_config, error);
 }
 
 enum err client_config_load(struct env *env, const char *path,
@@ -376,9 +344,7 @@ enum err client_config_load(struct env *env, const char *path,
         error_prefix(error, "expected one file, not a list (merge the files with \"kubectl config "
                             "view --flatten\")");
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     err = client_config_decode(buffer_bytes(&text), options, arena, &config, error);
     if (err == ERR_OK) {
         err = load_files(&loading, &config, error);

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/remote/client_config.h"
 
 enum { ARENA_MAX = 64 << 20, CONNECT_SECONDS = 10 };
@@ -91,9 +92,7 @@ static enum err load(struct json_poster *poster, struct error *error)
                                 &(struct client_config_options){0}, &arena, &config, error);
 
     json_poster_disconnect(poster);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     poster->loaded_ms = env_now_ms(poster->env);
     poster->curl = poster->lib.curl_easy_init();
     if (poster->curl == NULL || !configure(poster, &config, &arena)) {
@@ -143,10 +142,7 @@ enum err json_poster_init(struct json_poster *poster, struct env *env, const cha
     enum err err;
 
     *poster = (struct json_poster){.path = path, .timeout_s = timeout_s};
-    err = libcurl_load(&poster->lib, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(libcurl_load(&poster->lib, error));
     poster->env = env;
     err = load(poster, error);
     if (err != ERR_OK) {

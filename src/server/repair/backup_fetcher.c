@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/log_cursor.h"
 #include "log/purge.h"
 #include "server/backup/backup_catalog.h"
@@ -79,10 +80,9 @@ static const struct backup_segment *find_segment(
 static enum err list(struct backup_fetcher *fetcher)
 {
     AUTO(backup_catalog_deinit) struct backup_catalog catalog = {0};
-    enum err err = backup_catalog_load(&catalog, fetcher->store, &fetcher->error);
 
-    return err == ERR_OK ? backup_history_init(&fetcher->history, &catalog, fetcher->timeline)
-                         : err;
+    TRY(backup_catalog_load(&catalog, fetcher->store, &fetcher->error));
+    return backup_history_init(&fetcher->history, &catalog, fetcher->timeline);
 }
 
 /* Load the segment that has entry `index`. */
@@ -102,10 +102,7 @@ static enum err load_segment(struct backup_fetcher *fetcher, uint64_t index)
     }
     backup_name_write(&segment->name, name);
     buffer_clear(&fetcher->segment);
-    err = fetcher->store->ops->get(fetcher->store, name, &object, &fetcher->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(fetcher->store->ops->get(fetcher->store, name, &object, &fetcher->error));
     fetcher->segment_name = segment->name;
     err = backup_object_decode(
         fetcher->key, &segment->name, buffer_bytes(&object), &fetcher->segment);
@@ -129,11 +126,9 @@ static enum err select_entry(void *data, const struct archive_entry *entry)
 static enum err select_entries(struct backup_fetcher *fetcher, uint64_t first, uint64_t last)
 {
     struct selection selection = {.first = first, .last = last, .out = &fetcher->entries};
-    enum err err = load_segment(fetcher, last);
 
-    return err == ERR_OK
-               ? log_cursor_decode_all(buffer_bytes(&fetcher->segment), select_entry, &selection)
-               : err;
+    TRY(load_segment(fetcher, last));
+    return log_cursor_decode_all(buffer_bytes(&fetcher->segment), select_entry, &selection);
 }
 
 /* Each entry comes with the chain value after it, so the one before the first is needed too. */
@@ -143,11 +138,11 @@ static enum err download(struct backup_fetcher *fetcher)
     const struct backup_segment *segment = find_segment(fetcher, fetcher->last);
 
     buffer_clear(&fetcher->entries);
-    if (err == ERR_OK && segment != NULL && segment->name.number == fetcher->last &&
-        fetcher->last > 1) {
-        err = select_entries(fetcher, fetcher->last - 1, fetcher->last - 1);
+    TRY(err);
+    if (segment != NULL && segment->name.number == fetcher->last && fetcher->last > 1) {
+        TRY(select_entries(fetcher, fetcher->last - 1, fetcher->last - 1));
     }
-    return err == ERR_OK ? select_entries(fetcher, fetcher->first - 1, fetcher->last) : err;
+    return select_entries(fetcher, fetcher->first - 1, fetcher->last);
 }
 
 static void run_download(struct env_job *job)
@@ -184,10 +179,10 @@ static enum err scan(struct store_job *job, const struct archive_ops *ops, struc
     struct backup_fetcher *fetcher = LIST_ITEM(job, struct backup_fetcher, scanning);
     uint64_t first = fetcher->last + 1, count;
     struct archive_stat stat = {0};
-    enum err err = ops->stat(archive, &stat);
 
-    if (err != ERR_OK || stat.index_last < fetcher->applied) {
-        return err != ERR_OK ? err : ERR_BUSY;
+    TRY(ops->stat(archive, &stat));
+    if (stat.index_last < fetcher->applied) {
+        return ERR_BUSY;
     }
     if (fetcher->scanned_end == 0) {
         fetcher->scanned_first = fetcher->scanned_end = first;
@@ -347,15 +342,11 @@ static enum err prepare(struct backup_fetcher *fetcher, struct error *error)
 {
     const struct backup_shipper_options *options = &fetcher->options;
     struct backup_store_options store = options->settings.store;
-    enum err err = backup_key_derive(buffer_bytes(&options->authority->key), &fetcher->key, error);
 
+    TRY(backup_key_derive(buffer_bytes(&options->authority->key), &fetcher->key, error));
     store.retries = RETRIES;
-    if (err == ERR_OK) {
-        err = backup_store_open(options->env, &store, &fetcher->stop, &fetcher->store, error);
-    }
-    return err == ERR_OK
-               ? env_timer_create(options->env, on_timer_expired, fetcher, &fetcher->timer)
-               : err;
+    TRY(backup_store_open(options->env, &store, &fetcher->stop, &fetcher->store, error));
+    return env_timer_create(options->env, on_timer_expired, fetcher, &fetcher->timer);
 }
 
 enum err backup_fetcher_create(const struct backup_shipper_options *options,

@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "history/replay/snapshots/snapshot_store.h"
 #include "log/repair/scrubber.h"
 #include "server/backup/backup_archive.h"
@@ -56,16 +57,12 @@ static enum err make_draft(struct backup_rebuilder *rebuilder, struct backup_arc
     uint64_t time_ms = backup->range.base.time_ms;
     bool is_masked = false;
     struct past_log log;
-    enum err err = backup_archive_open(backup, &log);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = backup_archive_replay(&log, backup->redactions, index, &view, &is_masked);
-    }
-    if (err == ERR_OK && index > backup->range.base.index) {
-        err = past_log_read_to(&log, index, index, take_time, &time_ms);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(backup_archive_open(backup, &log));
+    TRY(backup_archive_replay(&log, backup->redactions, index, &view, &is_masked));
+    if (index > backup->range.base.index) {
+        TRY(past_log_read_to(&log, index, index, take_time, &time_ms));
     }
     if (view_stat(view)->revision != rebuilder->wanted.revision) {
         return error_set(&rebuilder->error, ERR_GONE, "its log differs from this server's");
@@ -101,20 +98,15 @@ static enum err rebuild_from(struct backup_rebuilder *rebuilder, struct backup_s
     AUTO(backup_archive_deinit)
     struct backup_archive backup = {
         .files = &files, .history = &history, .redactions = &redactions, .hides_purged = true};
-    enum err err = backup_catalog_load(&catalog, store, files.error);
 
-    if (err == ERR_OK) {
-        err = backup_history_init(&history, &catalog, rebuilder->timeline);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(backup_catalog_load(&catalog, store, files.error));
+    TRY(backup_history_init(&history, &catalog, rebuilder->timeline));
     if (!find_range(&history, rebuilder->wanted.index, &backup.range)) {
         return error_set(files.error, ERR_GONE, "it does not contain that point");
     }
     backup_redactions_init(&redactions);
-    err = backup_redactions_load(&redactions, &files, rebuilder->timeline, backup.range.base.index);
-    return err == ERR_OK ? make_draft(rebuilder, &backup) : err;
+    TRY(backup_redactions_load(&redactions, &files, rebuilder->timeline, backup.range.base.index));
+    return make_draft(rebuilder, &backup);
 }
 
 static void rebuild(struct env_job *job)
@@ -167,10 +159,11 @@ static enum err check_history(struct past_job *job, const struct past_log *log)
 {
     struct snapshot_header *wanted = &LIST_ITEM(job, struct backup_rebuilder, checking)->wanted;
     struct archive_floor floor;
-    enum err err = log->ops->get_floor(log->archive, &floor);
+    enum err err;
 
-    if (err != ERR_OK || floor.index <= 1) {
-        return err;
+    TRY(log->ops->get_floor(log->archive, &floor));
+    if (floor.index <= 1) {
+        return ERR_OK;
     }
     err = snapshot_store_first(log, wanted);
     if (err == ERR_OK &&

@@ -2,6 +2,7 @@
 #include "server/repair/purge_audit.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/index/log_index_store.h"
 
 enum { BUSY_MS = 100, AGAIN_MS = 10000 };
@@ -26,7 +27,7 @@ static enum err check_purge(void *data, const struct archive_entry *entry)
     struct search *search = data;
     struct bytes body = entry->entry.body;
     struct purge purge;
-    enum err err = ERR_OK;
+    enum err err;
 
     if (entry->entry.type != ENTRY_COMMAND || body.size < ENTRY_SALT_SIZE ||
         entry_header_kind(entry->entry.header) != COMMAND_REDACTION ||
@@ -35,12 +36,14 @@ static enum err check_purge(void *data, const struct archive_entry *entry)
         purge.indices[purge.count - 1] >= entry->index) {
         return ERR_OK;
     }
-    for (uint32_t i = 0; err == ERR_OK && i < purge.count; i++) {
+    for (uint32_t i = 0; i < purge.count; i++) {
         err = past_log_read_to(
             &search->log, purge.indices[i], purge.indices[i], check_body, search->found);
-        err = err == ERR_GONE || err == ERR_CORRUPT ? ERR_OK : err; /* A repair asks again. */
+        if (err != ERR_GONE && err != ERR_CORRUPT) {
+            TRY(err);
+        } /* A repair asks again. */
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err purge_audit_find(const struct past_log *log, struct purge *found)

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/doc_msgpack.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "server/oidc/oidc_claims.h"
 
@@ -16,7 +17,6 @@ enum err review_codec_encode(enum review_kind kind, bool is_v1beta1, const struc
     const struct doc *groups = GET(spec, SubjectAccessReviewSpec.groups);
     struct doc review = doc_object(), sent;
     struct tree tree = {.arena = arena};
-    enum err err;
 
     sent = tree_shallow(&tree, spec);
     if (is_v1beta1 && groups != NULL) {
@@ -31,10 +31,8 @@ enum err review_codec_encode(enum review_kind kind, bool is_v1beta1, const struc
             is_v1beta1 ? "v1beta1" : "v1"));
     SET_FIELD(&tree, &review, Object.metadata, doc_object());
     SET_FIELD(&tree, &review, Object.spec, sent);
-    err = tree.err == ERR_OK ? doc_json_encode(&review, DOC_JSON_COMPACT, &text) : tree.err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(tree.err);
+    TRY(doc_json_encode(&review, DOC_JSON_COMPACT, &text));
     *out_body = bytes_of(arena_copy(arena, buffer_bytes(&text)), text.size);
     return out_body->base != NULL ? ERR_OK : ERR_NO_MEMORY;
 }

@@ -7,6 +7,7 @@
 #include "base/doc_json.h"
 #include "base/env_posix_thread.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "server/remote/json_poster.h"
 #include "server/review/review_codec.h"
@@ -118,19 +119,15 @@ static enum err post_review(struct caller *caller)
     struct review_request *request = caller->request;
     struct json_post post = {
         .body = request->body, .stop = &caller->webhook->host->stop, .response = &response};
-    enum err err = json_poster_refresh(&caller->poster, &request->error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(json_poster_refresh(&caller->poster, &request->error));
     err = json_poster_post(&caller->poster, &post, &request->error);
     caller->is_temporary = post.is_reset || post.status == 429 || post.status == 500 ||
                            post.status == 503 || post.status == 504 ||
                            (post.status > 500 && post.retry_after_s > 0);
     caller->retry_after_ms = post.retry_after_s > 0 ? (uint64_t)post.retry_after_s * MS_PER_S : 0;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (post.status < 200 || post.status > 299) {
         return error_set(
             &request->error, ERR_UNAVAILABLE, "the response has the status %ld", post.status);

@@ -2,6 +2,7 @@
 #include "server/rotation/rotation_view.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "server/ca_rotation.h"
 #include "state/object.h"
 
@@ -40,11 +41,11 @@ enum err rotation_view_issuer(const struct view *view, const struct authority *a
     AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     struct ca_rotation rotation;
     bool is_changed;
-    enum err err = authority_copy(authority, out_issuer);
 
-    if (err != ERR_OK || !read_rotation(view, &arena, &rotation) ||
+    TRY(authority_copy(authority, out_issuer));
+    if (!read_rotation(view, &arena, &rotation) ||
         !ca_rotation_is_in(authority_signing(authority), rotation.certificate)) {
-        return err;
+        return ERR_OK;
     }
     if (ca_rotation_cross_end_ms(&rotation) > wall_ms) {
         return buffer_append(&out_issuer->chain, rotation.cross.base, rotation.cross.size);
@@ -71,10 +72,7 @@ static enum err derive(
             ca_rotation_apply(&next, &rotation, &is_changed, NULL) == ERR_NO_MEMORY)) {
         return ERR_NO_MEMORY;
     }
-    err = buffer_append(&bundle->pem, next.certificate.base, next.certificate.size);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(&bundle->pem, next.certificate.base, next.certificate.size));
     return buffer_append(&bundle->source, authority->certificate.base, authority->certificate.size);
 }
 
