@@ -3,20 +3,18 @@
 
 #include "base/auto.h"
 #include "base/compression.h"
+#include "base/try.h"
 
 enum err command_pack_make(struct bytes body, struct buffer *out)
 {
     struct pack_writer writer;
     uint32_t count;
-    enum err err = command_operation_count(body, &count);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(command_operation_count(body, &count));
     pack_writer_init(&writer, out);
     pack_write_array(&writer, count);
-    err = pack_writer_result(&writer);
-    return err == ERR_OK ? compression_pack(body, out) : err;
+    TRY(pack_writer_result(&writer));
+    return compression_pack(body, out);
 }
 
 enum err command_pack_open(struct bytes packed, struct buffer *out)
@@ -24,23 +22,13 @@ enum err command_pack_open(struct bytes packed, struct buffer *out)
     size_t before = out->size;
     struct pack_reader reader;
     uint32_t declared, count;
-    enum err err;
 
     pack_reader_init(&reader, packed);
     declared = pack_read_array(&reader, COMMAND_OPERATIONS_MAX);
-    err = pack_reader_result(&reader);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = compression_unpack(
-        bytes_of(packed.base + reader.at, packed.size - reader.at), COMMAND_WHOLE_MAX, out);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = command_operation_count(bytes_of(out->base + before, out->size - before), &count);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pack_reader_result(&reader));
+    TRY(compression_unpack(
+        bytes_of(packed.base + reader.at, packed.size - reader.at), COMMAND_WHOLE_MAX, out));
+    TRY(command_operation_count(bytes_of(out->base + before, out->size - before), &count));
     return count != declared ? ERR_MALFORMED : ERR_OK;
 }
 
@@ -66,19 +54,19 @@ enum err command_pack_make_stripped(struct bytes operations, struct buffer *out)
 
     pack_writer_init(&writer, out);
     pack_write_bin(&writer, buffer_bytes(&packed));
-    return err == ERR_OK ? pack_writer_result(&writer) : err;
+    TRY(err);
+    return pack_writer_result(&writer);
 }
 
 enum err command_pack_open_stripped(struct bytes packed, struct buffer *out)
 {
     struct pack_reader reader;
     struct bytes frame;
-    enum err err;
 
     pack_reader_init(&reader, packed);
     frame = pack_read_bin(&reader, packed.size);
-    err = pack_reader_end(&reader);
-    return err == ERR_OK ? compression_unpack(frame, COMMAND_WHOLE_MAX, out) : err;
+    TRY(pack_reader_end(&reader));
+    return compression_unpack(frame, COMMAND_WHOLE_MAX, out);
 }
 
 bool command_pack_is_stripped(struct bytes operations)

@@ -2,6 +2,7 @@
 #include "state/footprint.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/quantity.h"
 
@@ -169,20 +170,19 @@ enum err footprint_read_ports(const struct doc *spec, struct arena *arena,
     struct footprint_port **out_ports, uint32_t *out_count)
 {
     static const field_id lists[] = {FIELD(PodSpec.containers), FIELD(PodSpec.initContainers)};
-    enum err err = ERR_OK;
 
     *out_ports = NULL;
     *out_count = 0;
     for (unsigned i = 0; i < 2; i++) {
         const struct doc *containers = field_get(spec, lists[i]);
 
-        for (uint32_t j = 0; j < tree_count(containers) && err == ERR_OK; j++) {
+        for (uint32_t j = 0; j < tree_count(containers); j++) {
             const struct doc *ports = GET(&containers->elements[j], Container.ports);
 
-            for (uint32_t k = 0; k < tree_count(ports) && err == ERR_OK; k++) {
-                err = add_port(&ports->elements[k], arena, out_ports, out_count);
+            for (uint32_t k = 0; k < tree_count(ports); k++) {
+                TRY(add_port(&ports->elements[k], arena, out_ports, out_count));
             }
         }
     }
-    return err;
+    return ERR_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/history/history_field.h"
 #include "schema/moment.h"
 #include "schema/tree.h"
@@ -44,12 +45,11 @@ enum err mirror_read(const struct view *view, struct arena *arena, struct doc *o
     const struct object *object = mirror_find(view);
     const struct doc *status;
     struct doc body;
-    enum err err = object == NULL ? ERR_NOT_FOUND
-                                  : doc_msgpack_decode(object_body(object), arena, &body, NULL);
 
-    if (err != ERR_OK) {
-        return err;
+    if (object == NULL) {
+        return ERR_NOT_FOUND;
     }
+    TRY(doc_msgpack_decode(object_body(object), arena, &body, NULL));
     status = tree_at(&body, "status");
     if (status == NULL || status->type != DOC_OBJECT || !HAS(status, MirrorStatus.gaps) ||
         GET(status, MirrorStatus.gaps)->type != DOC_ARRAY) {

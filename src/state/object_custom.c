@@ -2,6 +2,7 @@
 #include "state/object_custom.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/schema_decode.h"
 #include "schema/schema_default.h"
@@ -46,15 +47,8 @@ static enum err prune(const struct schema_kind *kind, struct arena *arena, struc
 enum err object_custom_read(const struct schema_kind *stored, const struct schema_kind *kind,
     struct arena *arena, struct doc *doc)
 {
-    enum err err = prune(stored, arena, doc);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = schema_default(stored->object, doc, arena);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(prune(stored, arena, doc));
+    TRY(schema_default(stored->object, doc, arena));
     return stored->custom->stamp != kind->custom->stamp ? prune(kind, arena, doc) : ERR_OK;
 }
 

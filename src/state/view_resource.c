@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "state/view_resource.h"
 
+#include "base/try.h"
+
 enum err view_list_resource(struct view_list *list, const struct view *view, struct bytes group,
     struct bytes resource, struct bytes namespace)
 {
     struct object_key_range range;
-    enum err err = object_key_range_of(group, resource, namespace, &range);
 
-    return err == ERR_OK ? view_list_init(list, view, &range, bytes_of(NULL, 0), 0) : err;
+    TRY(object_key_range_of(group, resource, namespace, &range));
+    return view_list_init(list, view, &range, bytes_of(NULL, 0), 0);
 }
 
 enum err view_list_kind(struct view_list *list, const struct view *view,

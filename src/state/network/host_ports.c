@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/network/port_list.h"
 #include "state/object_peek.h"
@@ -32,17 +33,13 @@ static enum err read_pod(struct scan *scan, const struct object *pod, struct are
     static const char field[] = "hostPort";
     const struct bytes body = object_body(pod), phase = object_peek_text(pod, "status", "phase");
     struct doc doc;
-    enum err err;
 
     if (object_peek_text(pod, "spec", "nodeName").size == 0 || text_is(phase, "Succeeded") ||
         text_is(phase, "Failed") || memmem(body.base, body.size, field, strlen(field)) == NULL) {
         return ERR_OK;
     }
     arena_reset(arena);
-    err = pick_read(body, fields, arena, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pick_read(body, fields, arena, &doc));
     scan->found = (struct host_port){.pod = pod, .is_running = text_is(phase, "Running")};
     port_list_of_pod(&doc, on_pod_port, scan);
     return ERR_OK;
@@ -59,9 +56,9 @@ enum err host_ports_each(const struct view *view, struct bytes node,
     enum err err = view_list_kind(&list, view, builtin_kind(KIND_POD), VIEW_ALL_NAMESPACES);
 
     view_find(&walk, view, INDEX_BY_NODE, node);
-    while (err == ERR_OK &&
-           (pod = node.size == 0 ? view_list_next(&list) : index_walk_next(&walk)) != NULL) {
-        err = read_pod(&scan, pod, &arena);
+    TRY(err);
+    while ((pod = node.size == 0 ? view_list_next(&list) : index_walk_next(&walk)) != NULL) {
+        TRY(read_pod(&scan, pod, &arena));
     }
-    return err;
+    return ERR_OK;
 }

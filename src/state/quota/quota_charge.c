@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "state/delta.h"
 #include "state/object_peek.h"
 
@@ -87,7 +88,6 @@ static enum err find_differences(struct bytes before, struct bytes after, struct
     }
     for (uint32_t i = 0; i < count; i++) {
         struct difference difference = {.resource = pack_read_str(&now, now.size)};
-        enum err err = ERR_OK;
 
         if (!bytes_are_equal(difference.resource, pack_read_str(&old, old.size))) {
             return ERR_NOT_FOUND;
@@ -95,10 +95,7 @@ static enum err find_differences(struct bytes before, struct bytes after, struct
         difference.amount = read_quantity(&now);
         difference.amount.nanos -= read_quantity(&old).nanos;
         if (difference.amount.nanos != 0) {
-            err = buffer_append(out, &difference, sizeof difference);
-        }
-        if (err != ERR_OK) {
-            return err;
+            TRY(buffer_append(out, &difference, sizeof difference));
         }
     }
     return pack_reader_end(&old) == ERR_OK && pack_reader_end(&now) == ERR_OK ? ERR_OK
@@ -119,18 +116,14 @@ enum err quota_charge_between(
     struct difference *differences;
     struct pack_writer writer;
     uint32_t count;
-    enum err err;
 
     if (!is_same_field(before, after, "metadata", NULL) ||
         !is_same_field(before, after, "spec", NULL) ||
         !is_same_field(before, after, "status", "hard")) {
         return ERR_NOT_FOUND;
     }
-    err = find_differences(object_peek_value(before, "status", "used"),
-        object_peek_value(after, "status", "used"), &found);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_differences(object_peek_value(before, "status", "used"),
+        object_peek_value(after, "status", "used"), &found));
     differences = (void *)found.base;
     count = (uint32_t)(found.size / sizeof *differences);
     if (count > 1) {

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "state/object_peek.h"
 #include "state/quota/quota_charge.h"
 
@@ -344,7 +345,8 @@ static enum err replace_precondition(
     enum err err = buffer_append(out, rest->base, size);
 
     *rest = bytes_of(old.base + old.size, rest->size - size - old.size);
-    return err == ERR_OK ? buffer_append(out, &packed, sizeof packed) : err;
+    TRY(err);
+    return buffer_append(out, &packed, sizeof packed);
 }
 
 void quota_ledger_deinit(struct quota_ledger *ledger)
@@ -383,17 +385,13 @@ enum err quota_ledger_admit(struct quota_ledger *ledger, const struct state *sta
     command_reader_init(&reader, command->body);
     while (command_reader_next(&reader, &operation)) {
         enum verdict verdict = VERDICT_KEEP;
-        enum err err = ERR_OK;
 
         if (quota_charge_is_quota(&operation.key)) {
-            err = record(ledger, &judgment, &operation,
-                out_body != NULL && quota_charge_is(&operation), &verdict);
+            TRY(record(ledger, &judgment, &operation,
+                out_body != NULL && quota_charge_is(&operation), &verdict));
         }
-        if (err == ERR_OK && verdict != VERDICT_KEEP) {
-            err = replace_precondition(&rest, &operation, verdict, out_body);
-        }
-        if (err != ERR_OK) {
-            return err;
+        if (verdict != VERDICT_KEEP) {
+            TRY(replace_precondition(&rest, &operation, verdict, out_body));
         }
         /* A command that must fail holds no room. Otherwise such commands could keep two quotas
          * full for each other. */

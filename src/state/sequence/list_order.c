@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/pack_fast.h"
+#include "base/try.h"
 
 struct item {
     size_t offset;
@@ -86,22 +87,16 @@ enum err list_order_apply(struct bytes order, uint8_t *items, size_t size, uint3
     AUTO(buffer_deinit) struct buffer ordered = {.size_max = size};
     struct item *table = (void *)buffer_reserve(&found, ((size_t)count + 1) * sizeof *table);
     struct pack_reader reader;
-    enum err err = table == NULL ? ERR_NO_MEMORY : find_items(bytes_of(items, size), count, table);
 
-    if (err != ERR_OK) {
-        return err;
+    if (table == NULL) {
+        return ERR_NO_MEMORY;
     }
+    TRY(find_items(bytes_of(items, size), count, table));
     pack_reader_init(&reader, order);
     for (uint32_t left = pack_read_array(&reader, UINT32_MAX); left > 0; left--) {
-        err = copy_range(&reader, items, table, count, &ordered);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(copy_range(&reader, items, table, count, &ordered));
     }
-    err = pack_reader_end(&reader);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pack_reader_end(&reader));
     if (ordered.size != size) {
         return ERR_CONFLICT;
     }
