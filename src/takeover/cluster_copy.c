@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
@@ -100,16 +101,12 @@ static enum err pack(struct reading *reading, const struct doc *object, struct o
     struct writing writing;
     struct issues unknown;
     struct doc doc;
-    enum err err;
 
     if (kind == NULL) {
         return error_set(error, ERR_UNSUPPORTED, "reckon does not serve this kind");
     }
     issues_init(&unknown, arena);
-    err = schema_decode(kind->object, object, arena, &doc, &unknown, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(schema_decode(kind->object, object, arena, &doc, &unknown, error));
     for (uint32_t i = 0; i < unknown.count; i++) {
         if (!cluster_copy_is_unused(object, unknown.items[i].field)) {
             return error_set(error, ERR_UNSUPPORTED, "reckon does not know the field %.*s",
@@ -120,20 +117,11 @@ static enum err pack(struct reading *reading, const struct doc *object, struct o
                                .on_chance_wanted = fill_random,
                                .data = reading->copy->env,
                                .arena = arena});
-    err = schema_default(kind->object, &doc, arena);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(schema_default(kind->object, &doc, arena));
     if (reading->keys != NULL) {
-        err = validate(&writing, kind, &doc, error);
+        TRY(validate(&writing, kind, &doc, error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = writing_put(&writing, kind, NULL, parts->uid, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(writing_put(&writing, kind, NULL, parts->uid, &doc));
     parts->body = writing.operations[writing.count - 1].payload;
     return ERR_OK;
 }
@@ -258,12 +246,8 @@ static enum err list(struct reading *reading, const struct object_key *key)
     if (reading->keys != NULL) {
         options.revision = text_format(arena, "%" PRIu64, reading->keys->revision);
     }
-    if (err == ERR_OK) {
-        err = list_watch_create(&options, &watch);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(list_watch_create(&options, &watch));
     reading->attempts = 0;
     env_posix_run(options.env);
     return reading->error.code;
@@ -302,7 +286,6 @@ static enum err read_changes(struct reading *reading, const struct object_key *a
     struct bytes prefix = etcd_layout_key(all, is_custom(reading), &reading->arena);
     struct etcd_key *keys = reading->keys->items;
     size_t first = etcd_keys_seek(reading->keys, prefix), end = first, changed = 0;
-    enum err err = ERR_OK;
 
     if (prefix.size == 0) {
         return ERR_NO_MEMORY;
@@ -314,12 +297,14 @@ static enum err read_changes(struct reading *reading, const struct object_key *a
     if (changed * REQUEST_COST > end - first) {
         return list(reading, all);
     }
-    for (size_t i = first; err == ERR_OK && i < end; i++) {
+    for (size_t i = first; i < end; i++) {
         const struct object_key key = key_of(reading, keys[i].name, prefix.size);
 
-        err = keys[i].is_copied ? ERR_OK : list(reading, &key);
+        if (!keys[i].is_copied) {
+            TRY(list(reading, &key));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 static bool has_count(struct reading *reading, uint64_t count)
@@ -360,18 +345,18 @@ static enum err read_unknown(struct reading *reading, const struct object_key *a
         !has_count(reading, count)) {
         return list(reading, all);
     }
-    err = view_list_resource(
-        &known, copy->known.view, all->group, all->resource, VIEW_ALL_NAMESPACES);
-    while (err == ERR_OK && (object = view_list_next(&known)) != NULL) {
+    TRY(view_list_resource(
+        &known, copy->known.view, all->group, all->resource, VIEW_ALL_NAMESPACES));
+    while ((object = view_list_next(&known)) != NULL) {
         const struct object_key key = lookup_key(object);
 
         if (object_revision(object) > copy->known.revision) {
-            err = list(reading, &key);
+            TRY(list(reading, &key));
         } else {
             object_unref(object_map_put(&copy->objects, object_ref(object)));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err read_resource(struct reading *reading, const struct api_resource *resource)
@@ -458,27 +443,19 @@ static enum err read_all(struct reading *reading)
 {
     AUTO(api_resources_destroy) struct api_resources *resources = NULL;
     const struct api_resource *resource;
-    enum err err = read_kind(reading, builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION));
 
-    if (err == ERR_OK) {
-        err = read_kind(reading, builtin_kind(KIND_API_SERVICE));
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_kind(reading, builtin_kind(KIND_CUSTOM_RESOURCE_DEFINITION)));
+    TRY(read_kind(reading, builtin_kind(KIND_API_SERVICE)));
     view_release(&reading->view);
     reading->view = cluster_copy_view(reading->copy);
-    err = api_resources_create(reading->copy->client, on_discovered, reading, &resources);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(api_resources_create(reading->copy->client, on_discovered, reading, &resources));
     api_resources_skip(resources, is_aggregated);
     env_posix_run(reading->copy->env);
-    err = reading->error.code;
-    for (size_t i = 0; err == ERR_OK && (resource = api_resources_at(resources, i)) != NULL; i++) {
-        err = read_discovered(reading, resource);
+    TRY(reading->error.code);
+    for (size_t i = 0; (resource = api_resources_at(resources, i)) != NULL; i++) {
+        TRY(read_discovered(reading, resource));
     }
-    return err;
+    return ERR_OK;
 }
 
 void cluster_copy_deinit(struct cluster_copy *copy)

@@ -7,6 +7,7 @@
 #include "api/encryption/seal_keys.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
@@ -36,11 +37,8 @@ static enum err add(struct building *building, struct object_key key, struct byt
     struct object_key_bytes encoded;
     struct object *former;
     uint8_t uid[OBJECT_UID_SIZE];
-    enum err err = object_key_encode(&key, &encoded);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_encode(&key, &encoded));
     env_random(building->env, uid, sizeof uid);
     uuid_stamp(uid);
     former = object_map_put(&building->map,
@@ -58,12 +56,10 @@ static enum err add_level(struct building *building)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
     const struct level_record record = {bytes_of_string(level_version(LEVEL_NEWEST)), LEVEL_NEWEST};
-    enum err err = level_encode(&record, &body);
 
-    return err == ERR_OK
-               ? add(building, object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER),
-                     buffer_bytes(&body))
-               : err;
+    TRY(level_encode(&record, &body));
+    return add(building, object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER),
+        buffer_bytes(&body));
 }
 
 static void fill_random(void *data, void *base, size_t size)
@@ -88,13 +84,8 @@ static enum err add_key(
                                .on_chance_wanted = fill_random,
                                .data = building->env,
                                .arena = &building->arena});
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = seal_keys_put(&writing, NULL, &record, building->key, root);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(seal_keys_put(&writing, NULL, &record, building->key, root));
     return add(building, writing.operations[0].key, writing.operations[0].payload);
 }
 
@@ -110,16 +101,12 @@ static enum err encrypt_all(struct building *building)
     while ((object = object_map_next(&cursor)) != NULL) {
         const struct object_key key = lookup_key(object);
         const struct schema_kind *kind = registry_kind_of(view, &key);
-        enum err err;
 
         if (kind == NULL || !secret_is_required(view, kind) || secret_is_public(&key)) {
             continue;
         }
         buffer_clear(&body);
-        err = secret_rekey(view, object, (struct secret_decrypter){0}, building->key, &body);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(secret_rekey(view, object, (struct secret_decrypter){0}, building->key, &body));
         object_unref(object_map_put(&building->map,
             object_create(&(struct object_parts){object_key_encoded(object), object_uid(object),
                 object_created_revision(object), object_revision(object), buffer_bytes(&body)})));
@@ -135,23 +122,25 @@ static enum err reserve_ports(struct building *building, const struct object *se
     struct tree tree = {.arena = &building->arena};
     struct doc doc = doc_null(), holder = doc_object(), reservation = doc_object();
     const struct doc *ports;
-    enum err err;
 
     tree.err = object_doc_of(service, builtin_kind(KIND_SERVICE), 0, tree.arena, &doc);
     tree_set(&tree, &holder, "namespace", doc_string(lookup_key(service).namespace));
     tree_set(&tree, &holder, "name", doc_string(lookup_key(service).name));
     tree_set(&tree, &reservation, "spec", holder);
-    err = tree.err == ERR_OK ? object_doc_pack(&reservation, tree.arena, &body) : tree.err;
+    TRY(tree.err);
+    TRY(object_doc_pack(&reservation, tree.arena, &body));
     ports = GET(&doc, Service.spec.ports);
-    for (uint32_t i = 0; err == ERR_OK && i <= tree_count(ports); i++) {
+    for (uint32_t i = 0; i <= tree_count(ports); i++) {
         int64_t port = i < tree_count(ports) ? GET_INT(&ports->elements[i], ServicePort.nodePort)
                                              : GET_INT(&doc, Service.spec.healthCheckNodePort);
         struct object_key key = object_key_of("reckon.dev", "nodeports", "", "");
 
         key.name = text_format(tree.arena, "%" PRId64, port);
-        err = port != 0 ? add(building, key, buffer_bytes(&body)) : ERR_OK;
+        if (port != 0) {
+            TRY(add(building, key, buffer_bytes(&body)));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err build(struct building *building, const struct view *view, struct bytes config,

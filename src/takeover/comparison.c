@@ -7,6 +7,7 @@
 #include "base/doc_msgpack.h"
 #include "base/map.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -181,12 +182,13 @@ static enum err compare_node(
 
         right += pod != NULL && bytes_are_equal(object_peek_text(pod, "spec", "nodeName"), node);
     }
-    if (err == ERR_OK && (right != count || right != tree_count(items))) {
+    TRY(err);
+    if (right != count || right != tree_count(items)) {
         findings_add(comparison->findings, FINDING_BLOCKER,
             "%s lists %" PRIu64 " of the %" PRIu64 " pods of the node %.*s, and %" PRIu64 " others",
             comparison->target_name, right, count, TEXT_OF(node), tree_count(items) - right);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err compare_nodes(struct comparison *comparison)
@@ -220,6 +222,7 @@ static enum err compare_nodes(struct comparison *comparison)
             ++*count;
         }
     }
+    TRY(err);
     for (uint32_t cursor = 0; err == ERR_OK && map_next(&counts, &cursor, &name, &value);) {
         err = compare_node(comparison, name, *(const uint64_t *)value, &arena);
         comparison->nodes++;
@@ -235,11 +238,8 @@ enum err comparison_lists(struct comparison *comparison)
         .client = target->client,
         .findings = comparison->findings,
         .known = {comparison->expected, comparison->compared_revision, target}};
-    enum err err = cluster_copy_read(&listed, comparison->keys, target->error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = compare_objects(comparison, &listed.objects);
-    return err == ERR_OK ? compare_nodes(comparison) : err;
+    TRY(cluster_copy_read(&listed, comparison->keys, target->error));
+    TRY(compare_objects(comparison, &listed.objects));
+    return compare_nodes(comparison);
 }

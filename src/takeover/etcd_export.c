@@ -2,6 +2,7 @@
 #include "takeover/etcd_export.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -155,14 +156,12 @@ static enum err convert(struct conversion *conversion, const struct object *obje
     struct tree tree = {.arena = &conversion->arena};
     uint8_t iv[APISERVER_CRYPTO_IV_SIZE];
     struct doc doc;
-    enum err err = object_doc_of(
-        object, kind, OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, &conversion->arena, &doc);
+    enum err err;
 
-    if (err == ERR_OK && secret_is_in_object(kind, object)) {
-        err = secret_open(&keys, object_uid(object), &doc, &conversion->arena, &doc);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(object_doc_of(
+        object, kind, OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, &conversion->arena, &doc));
+    if (secret_is_in_object(kind, object)) {
+        TRY(secret_open(&keys, object_uid(object), &doc, &conversion->arena, &doc));
     }
     (void)doc_object_remove(tree_member(&doc, "metadata"), bytes_of_string("resourceVersion"));
     report_unknown_fields(conversion, object, &doc);
@@ -170,20 +169,19 @@ static enum err convert(struct conversion *conversion, const struct object *obje
     buffer_clear(&conversion->plain);
     buffer_clear(&conversion->encrypted);
     well_known_update(&conversion->known, object, &tree, &doc);
-    err = tree.err == ERR_OK ? etcd_layout_value(&doc, &conversion->plain) : tree.err;
-    *out_value = buffer_bytes(&conversion->plain);
-    if (err != ERR_OK) {
-        return err;
+    err = tree.err;
+    if (err == ERR_OK) {
+        err = etcd_layout_value(&doc, &conversion->plain);
     }
+    *out_value = buffer_bytes(&conversion->plain);
+    TRY(err);
     if (conversion->encryption.key.secret.size > 0) {
         env_random(conversion->export->env, iv, sizeof iv);
         err = apiserver_crypto_encrypt(
             &conversion->encryption.key, iv, key, *out_value, &conversion->encrypted);
         *out_value = buffer_bytes(&conversion->encrypted);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     return out_value->size > ETCD_EXPORT_VALUE_MAX ? ERR_TOO_BIG : ERR_OK;
 }
 

@@ -5,6 +5,7 @@
 #include "base/base64.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "security/pki.h"
 
@@ -64,16 +65,16 @@ enum err etcd_layout_value(const struct doc *object, struct buffer *out)
     AUTO(pki_secret_deinit) struct buffer json = {.size_max = DOC_SIZE_MAX};
     /* Only ControllerRevisions need Go's HTML escaping; it would just enlarge other objects. */
     bool is_compared = TEXT_IS(object, Object.kind, "ControllerRevision");
-    enum err err = doc_json_encode(object, DOC_JSON_CANONICAL, is_compared ? &json : out);
 
-    for (size_t i = 0; err == ERR_OK && i < json.size; i++) {
+    TRY(doc_json_encode(object, DOC_JSON_CANONICAL, is_compared ? &json : out));
+    for (size_t i = 0; i < json.size; i++) {
         const char *escape = escape_of(bytes_of(json.base + i, json.size - i));
 
-        err = escape != NULL ? buffer_append(out, escape, strlen(escape))
-                             : buffer_append(out, json.base + i, 1);
+        TRY(escape != NULL ? buffer_append(out, escape, strlen(escape))
+                           : buffer_append(out, json.base + i, 1));
         i += escape != NULL && json.base[i] == 0xe2 ? 2 : 0;
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Encryption at rest ------------------------------------------------------------------------ */

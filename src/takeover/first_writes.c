@@ -6,6 +6,7 @@
 #include "base/doc_msgpack.h"
 #include "base/list.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/crew.h"
 #include "controllers/lookup.h"
 #include "controllers/pod_facts.h"
@@ -223,12 +224,11 @@ static enum err bootstrap(struct prediction *prediction)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = COMMAND_WHOLE_MAX};
     AUTO(view_release) struct view *view = state_view(prediction->state);
-    enum err err = genesis_command(prediction->env, view, &(struct genesis_options){0}, &body);
 
-    return err != ERR_OK || body.size == 0
-               ? err
-               : apply(prediction,
-                     &(struct command){.author = "bootstrap", .body = buffer_bytes(&body)});
+    TRY(genesis_command(prediction->env, view, &(struct genesis_options){0}, &body));
+    return body.size == 0 ? ERR_OK
+                          : apply(prediction, &(struct command){.author = "bootstrap",
+                                                  .body = buffer_bytes(&body)});
 }
 
 static void run_controllers(struct prediction *prediction)

@@ -10,6 +10,7 @@
 #include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/data_dir.h"
 #include "server/recovery/removal_marker.h"
 #include "takeover/etcd_layout.h"
@@ -80,24 +81,19 @@ static enum err write_seed(struct migration *migration)
     const char *member = member_path(migration, ""), *old = retired(migration, member);
     const char *database = member_path(migration, "/snap/db");
     uint8_t seed[ETCD_LAYOUT_SEED_SIZE];
-    enum err err = ERR_OK;
 
     if (!folder_has(old)) {
-        err = migration_stop_pod(migration, COMPONENT_ETCD);
-        if (err == ERR_OK) {
-            err = folder_has(member)
-                      ? data_dir_rename(migration->env, member, old, &migration->error)
-                      : folder_make(old, &migration->error);
-        }
+        TRY(migration_stop_pod(migration, COMPONENT_ETCD));
+        TRY(folder_has(member) ? data_dir_rename(migration->env, member, old, &migration->error)
+                               : folder_make(old, &migration->error));
     }
-    if (err != ERR_OK || folder_has(database)) {
-        return err;
+    if (folder_has(database)) {
+        return ERR_OK;
     }
     etcd_layout_seed(seed_revision(migration), seed);
-    err = folder_make(member_path(migration, "/snap"), &migration->error);
-    return err == ERR_OK ? data_dir_write_path(migration->env, database,
-                               bytes_of(seed, sizeof seed), &migration->error)
-                         : err;
+    TRY(folder_make(member_path(migration, "/snap"), &migration->error));
+    return data_dir_write_path(
+        migration->env, database, bytes_of(seed, sizeof seed), &migration->error);
 }
 
 /* Start the new etcd. Its cluster token contains the seed revision, so that members with different
@@ -108,11 +104,8 @@ static enum err start_etcd(struct migration *migration, bool is_seeding)
     const struct doc *machines = machines_of(migration);
     struct static_pod pod = migration->pods[COMPONENT_ETCD];
     const char *cluster = "";
-    enum err err = doc_copy(&migration->pods[COMPONENT_ETCD].doc, &migration->arena, &pod.doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_copy(&migration->pods[COMPONENT_ETCD].doc, &migration->arena, &pod.doc));
     for (uint32_t i = 0; i < tree_count(machines); i++) {
         cluster = migration_format(migration, "%s%s%.*s=%.*s", cluster, i > 0 ? "," : "",
             TEXT_OF(doc_key(&machines->members[i])),
@@ -125,21 +118,17 @@ static enum err start_etcd(struct migration *migration, bool is_seeding)
     if (is_seeding) {
         static_pod_set(&pod, "snapshot-count", "1");
     }
-    err = pod.tree.err == ERR_OK ? doc_yaml_encode(&pod.doc, &text) : pod.tree.err;
-    return err == ERR_OK ? migration_start_pod(
-                               migration, static_pod_names[COMPONENT_ETCD], buffer_bytes(&text))
-                         : err;
+    TRY(pod.tree.err);
+    TRY(doc_yaml_encode(&pod.doc, &text));
+    return migration_start_pod(migration, static_pod_names[COMPONENT_ETCD], buffer_bytes(&text));
 }
 
 /* ERR_OK if the objects were copied, ERR_CANCELED if the handback was aborted, else ERR_PENDING. */
 static enum err check_outcome(struct migration *migration)
 {
     const char *outcome;
-    enum err err = etcd_get(&migration->etcd, OUTCOME_KEY, &outcome);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(etcd_get(&migration->etcd, OUTCOME_KEY, &outcome));
     if (etcd_number(&migration->etcd, "header.revision") < seed_revision(migration)) {
         return error_set(&migration->error, ERR_CANCELED,
             "the new etcd has not started at the intended revision");
@@ -173,18 +162,12 @@ static void on_file_listed(void *data, const char *name)
 static enum err check_snapshot(struct migration *migration)
 {
     bool is_found = false;
-    enum err err = check_etcd(migration);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = etcd_put(&migration->etcd, "/reckon/seeded", "true");
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = env_dir_list(migration->env, member_path(migration, "/snap"), on_file_listed, &is_found);
-    return err != ERR_OK || is_found
-               ? err
+    TRY(check_etcd(migration));
+    TRY(etcd_put(&migration->etcd, "/reckon/seeded", "true"));
+    TRY(env_dir_list(migration->env, member_path(migration, "/snap"), on_file_listed, &is_found));
+    return is_found
+               ? ERR_OK
                : error_set(&migration->error, ERR_UNAVAILABLE, "etcd has not written a snapshot");
 }
 
@@ -193,37 +176,19 @@ static enum err check_snapshot(struct migration *migration)
  * that, because it discards the start of the log. */
 static enum err seed_etcd(struct migration *migration)
 {
-    enum err err = write_seed(migration);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = start_etcd(migration, true);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_wait(migration, check_snapshot);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(write_seed(migration));
+    TRY(start_etcd(migration, true));
+    TRY(migration_wait(migration, check_snapshot));
     return migration_save(migration, "seeded", "true");
 }
 
 static enum err create_etcd(struct migration *migration)
 {
-    enum err err = migration_is(migration, "seeded", "") ? seed_etcd(migration) : ERR_OK;
-
-    if (err != ERR_OK) {
-        return err;
+    if (migration_is(migration, "seeded", "")) {
+        TRY(seed_etcd(migration));
     }
-    err = migration_stop_pod(migration, COMPONENT_ETCD);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = start_etcd(migration, false);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration_stop_pod(migration, COMPONENT_ETCD));
+    TRY(start_etcd(migration, false));
     return migration_wait(migration, check_etcd);
 }
 
@@ -233,20 +198,15 @@ static enum err create_etcd(struct migration *migration)
 static enum err check_turn(struct migration *migration)
 {
     const char *value;
-    enum err err = check_etcd(migration);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_etcd(migration));
     err = etcd_get(&migration->etcd, HANDBACK_REHEARSED_KEY, &value);
     if (err != ERR_OK || value[0] != '\0') {
         migration_set(migration, "comparer", "");
         return err;
     }
-    err = etcd_create(&migration->etcd, "/reckon/comparer", migration->name, &value);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(etcd_create(&migration->etcd, "/reckon/comparer", migration->name, &value));
     migration_set(migration, "comparer", value);
     return strcmp(value, migration->name) == 0
                ? ERR_OK
@@ -257,52 +217,34 @@ static enum err check_turn(struct migration *migration)
 static enum err check_members(struct migration *migration)
 {
     uint64_t count = 0;
-    enum err err = check_etcd(migration);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = etcd_put(&migration->etcd,
-        migration_format(migration, MEMBERS_PREFIX "%s", migration->name), "true");
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = etcd_count(&migration->etcd, MEMBERS_PREFIX, &count);
-    if (err == ERR_OK && count < tree_count(machines_of(migration))) {
+    TRY(check_etcd(migration));
+    TRY(etcd_put(&migration->etcd,
+        migration_format(migration, MEMBERS_PREFIX "%s", migration->name), "true"));
+    TRY(etcd_count(&migration->etcd, MEMBERS_PREFIX, &count));
+    if (count < tree_count(machines_of(migration))) {
         return error_set(
             &migration->error, ERR_PENDING, "run reckon handback on the other machines too");
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err rehearse(struct migration *migration)
 {
-    enum err err = handback_stop_rehearsal(migration);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_wait(migration, check_members);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_wait(migration, check_turn);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_is(migration, "comparer", migration->name)
-              ? handback_rehearse(migration)
-              : handback_start_rehearsal(migration);
-    return err == ERR_OK ? handback_stop_rehearsal(migration) : err;
+    TRY(handback_stop_rehearsal(migration));
+    TRY(migration_wait(migration, check_members));
+    TRY(migration_wait(migration, check_turn));
+    TRY(migration_is(migration, "comparer", migration->name) ? handback_rehearse(migration)
+                                                             : handback_start_rehearsal(migration));
+    return handback_stop_rehearsal(migration);
 }
 
 /* -- wait, stop and copy ----------------------------------------------------------------------- */
 
 static enum err check_all_present(struct migration *migration)
 {
-    enum err err = check_etcd(migration);
-
-    return err == ERR_OK ? migration_check_machines(migration, machines_of(migration)) : err;
+    TRY(check_etcd(migration));
+    return migration_check_machines(migration, machines_of(migration));
 }
 
 static enum err wait_for_machines(struct migration *migration)
@@ -322,15 +264,8 @@ static const char *log_key(struct migration *migration, struct bytes name)
 
 static enum err publish_log_end(struct migration *migration, const char *end)
 {
-    enum err err = check_etcd(migration);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_check_machines(migration, NULL);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_etcd(migration));
+    TRY(migration_check_machines(migration, NULL));
     return etcd_put(&migration->etcd, log_key(migration, bytes_of_string(migration->name)), end);
 }
 
@@ -362,11 +297,8 @@ static enum err find_newest_log(struct migration *migration)
 static enum err record_log_end(struct migration *migration)
 {
     const char *end;
-    enum err err = migration->ops->log_end(migration, &end);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration->ops->log_end(migration, &end));
     if (!migration_is(migration, "logEnd", "") && !migration_is(migration, "logEnd", end)) {
         return error_set(
             &migration->error, ERR_CONFLICT, "the server has run since it was stopped");
@@ -377,28 +309,14 @@ static enum err record_log_end(struct migration *migration)
 static enum err copy(struct migration *migration)
 {
     const char *outcome;
-    enum err err = record_log_end(migration);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_wait(migration, find_newest_log);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = etcd_get(&migration->etcd, OUTCOME_KEY, &outcome);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(record_log_end(migration));
+    TRY(migration_wait(migration, find_newest_log));
+    TRY(etcd_get(&migration->etcd, OUTCOME_KEY, &outcome));
     if (outcome[0] == '\0' &&
         migration_is(migration, "logEnd", migration_get(migration, "newestLogEnd"))) {
-        err = handback_copy(migration);
-        if (err == ERR_OK) {
-            err = etcd_create(&migration->etcd, OUTCOME_KEY, COPIED, &outcome);
-        }
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(handback_copy(migration));
+        TRY(etcd_create(&migration->etcd, OUTCOME_KEY, COPIED, &outcome));
     }
     return migration_wait(migration, check_outcome);
 }
@@ -420,48 +338,31 @@ static enum err check_not_withdrawn(struct migration *migration)
 
 static enum err check_started(struct migration *migration)
 {
-    enum err err = check_not_withdrawn(migration);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_check_api(migration);
-    return err == ERR_OK ? etcd_put(&migration->etcd, HANDBACK_SERVED_KEY, "true") : err;
+    TRY(check_not_withdrawn(migration));
+    TRY(migration_check_api(migration));
+    return etcd_put(&migration->etcd, HANDBACK_SERVED_KEY, "true");
 }
 
 /* kube-apiserver starts first, so that the other components do not slow it down. */
 static enum err start(struct migration *migration)
 {
-    enum err err = migration_wait(migration, check_not_withdrawn);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = removal_marker_write(migration->env, migration_get(migration, "dataDir"),
+    TRY(migration_wait(migration, check_not_withdrawn));
+    TRY(removal_marker_write(migration->env, migration_get(migration, "dataDir"),
         "the cluster was handed back to kube-apiserver (if that does not start, run reckon "
         "handback --abort)",
-        &migration->error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_start_kubernetes(migration, COMPONENT_APISERVER);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_wait(migration, check_started);
-    return err == ERR_OK ? migration_start_kubernetes(migration, COMPONENT_SCHEDULER) : err;
+        &migration->error));
+    TRY(migration_start_kubernetes(migration, COMPONENT_APISERVER));
+    TRY(migration_wait(migration, check_started));
+    return migration_start_kubernetes(migration, COMPONENT_SCHEDULER);
 }
 
 static enum err finish(struct migration *migration)
 {
     const char *data = migration_get(migration, "dataDir");
-    enum err err = migration_restore_config(migration);
 
-    if (err == ERR_OK && folder_has(data)) {
-        err = data_dir_rename(migration->env, data, retired(migration, data), &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(migration_restore_config(migration));
+    if (folder_has(data)) {
+        TRY(data_dir_rename(migration->env, data, retired(migration, data), &migration->error));
     }
     migration_print(migration, "  reckon's data is in %s, and the former etcd's in %s.",
         retired(migration, data), retired(migration, member_path(migration, "")));
@@ -490,35 +391,25 @@ static enum err check_not_served(struct migration *migration)
 static enum err withdraw(struct migration *migration)
 {
     uint64_t count = 0;
-    enum err err = etcd_count(&migration->etcd, WITHDRAWN_PREFIX, &count);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_not_served(migration);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(etcd_count(&migration->etcd, WITHDRAWN_PREFIX, &count));
+    TRY(check_not_served(migration));
     if (count >= tree_count(machines_of(migration))) {
         return etcd_put(&migration->etcd, OUTCOME_KEY, ABORTED);
     }
-    err = migration_stop_kubernetes(migration);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = etcd_put(&migration->etcd,
-        migration_format(migration, WITHDRAWN_PREFIX "%s", migration->name), "true");
-    return err != ERR_OK ? err
-                         : error_set(&migration->error, ERR_PENDING,
-                               "run reckon handback --abort on the other machines too");
+    TRY(migration_stop_kubernetes(migration));
+    TRY(etcd_put(&migration->etcd,
+        migration_format(migration, WITHDRAWN_PREFIX "%s", migration->name), "true"));
+    return error_set(
+        &migration->error, ERR_PENDING, "run reckon handback --abort on the other machines too");
 }
 
 static enum err record_abort(struct migration *migration)
 {
     const char *outcome;
-    enum err err = etcd_create(&migration->etcd, OUTCOME_KEY, ABORTED, &outcome);
 
-    return err == ERR_OK && strcmp(outcome, ABORTED) != 0 ? withdraw(migration) : err;
+    TRY(etcd_create(&migration->etcd, OUTCOME_KEY, ABORTED, &outcome));
+    return strcmp(outcome, ABORTED) != 0 ? withdraw(migration) : ERR_OK;
 }
 
 static enum err allow_abort(struct migration *migration)
@@ -533,8 +424,8 @@ static enum err allow_abort(struct migration *migration)
             return err;
         }
         /* kube-apiserver may have begun to serve just before withdraw() stopped it. */
-        err = migration_start_kubernetes(migration, COMPONENT_SCHEDULER);
-        return err == ERR_OK ? refuse_abort(migration) : err;
+        TRY(migration_start_kubernetes(migration, COMPONENT_SCHEDULER));
+        return refuse_abort(migration);
     }
     if (tree_count(machines_of(migration)) == 1) {
         return ERR_OK;
@@ -566,32 +457,19 @@ static enum err check_others_have_aborted(struct migration *migration)
 static enum err undo(struct migration *migration)
 {
     const char *member = member_path(migration, ""), *old = retired(migration, member);
-    enum err err = migration_is(migration, "logEnd", "")
-                       ? ERR_OK
-                       : removal_marker_clear(migration->env, migration_get(migration, "dataDir"),
-                             &migration->error);
 
-    if (err == ERR_OK) {
-        err = migration_switch_server(migration, true);
+    if (!migration_is(migration, "logEnd", "")) {
+        TRY(removal_marker_clear(
+            migration->env, migration_get(migration, "dataDir"), &migration->error));
     }
-    if (err == ERR_OK) {
-        err = handback_stop_rehearsal(migration);
+    TRY(migration_switch_server(migration, true));
+    TRY(handback_stop_rehearsal(migration));
+    if (!folder_has(old)) {
+        return ERR_OK;
     }
-    if (err != ERR_OK || !folder_has(old)) {
-        return err;
-    }
-    err = migration_wait(migration, check_others_have_aborted);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_stop_pod(migration, COMPONENT_ETCD);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = folder_remove(member, &migration->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration_wait(migration, check_others_have_aborted));
+    TRY(migration_stop_pod(migration, COMPONENT_ETCD));
+    TRY(folder_remove(member, &migration->error));
     return data_dir_rename(migration->env, old, member, &migration->error);
 }
 

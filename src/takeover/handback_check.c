@@ -8,6 +8,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -121,6 +122,7 @@ enum err handback_check_components(struct migration *migration, const struct vie
     for (enum component i = 0; i < COMPONENTS; i++) {
         check_files(migration, i);
     }
+    TRY(err);
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         bool is_local = text_is(lookup_key(object).name, migration->name);
         struct doc node = doc_null();

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/groups/apps/template_generation.h"
 #include "server/data_dir.h"
@@ -99,11 +100,12 @@ static enum err check_certificates(struct migration *migration)
         "etcd-certfile", "kubelet-client-certificate", "proxy-client-cert-file"};
     AUTO(buffer_deinit) struct buffer ca = {.size_max = DATA_FILE_SIZE_MAX};
     uint64_t now_ms = env_wall_ms(migration->env);
-    enum err err = data_dir_read(migration->env, migration_get(migration, "dataDir"),
-        DATA_FILE_AUTHORITY_CERTIFICATE, &ca, &migration->error);
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK && pki_certificate_verify(buffer_bytes(&migration->authority.certificate),
-                             buffer_bytes(&ca), now_ms, NULL) != ERR_OK) {
+    TRY(data_dir_read(migration->env, migration_get(migration, "dataDir"),
+        DATA_FILE_AUTHORITY_CERTIFICATE, &ca, &migration->error));
+    if (pki_certificate_verify(buffer_bytes(&migration->authority.certificate), buffer_bytes(&ca),
+            now_ms, NULL) != ERR_OK) {
         findings_add(&migration->findings, FINDING_BLOCKER,
             "the cluster CA was rotated, and %s/ca.crt does not have the new one", migration->pki);
     }
@@ -128,12 +130,13 @@ static enum err read_encryption(struct migration *migration, struct etcd_export 
     const char *path =
         static_pod_path(&migration->pods[COMPONENT_APISERVER], "encryption-provider-config");
     struct bytes text = bytes_of_string("");
-    enum err err = path[0] != '\0' ? migration_read(migration, path, &text) : ERR_OK;
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = doc_yaml_decode(text, &migration->arena, &export->encryption, &migration->error);
-        error_prefix(&migration->error, "%s", path);
+    if (path[0] != '\0') {
+        TRY(migration_read(migration, path, &text));
     }
+    err = doc_yaml_decode(text, &migration->arena, &export->encryption, &migration->error);
+    error_prefix(&migration->error, "%s", path);
     return err;
 }
 
@@ -155,34 +158,25 @@ enum err handback_predict(struct migration *migration, const struct doc *openapi
                 TEXT_OF(doc_bytes(&findings.lines[kind].elements[i])));
         }
     }
-    return err == ERR_OK ? findings.tree.err : err;
+    TRY(err);
+    return findings.tree.err;
 }
 
 static enum err run_export(struct migration *migration, struct etcd_export *export)
 {
     AUTO(seal_keys_deinit) struct seal_keys keys = {0};
-    enum err err = read_encryption(migration, export);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_read_json(migration, "openapi.json", &export->openapi);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = seal_file_load(
-        migration->env, migration_get(migration, "dataDir"), &keys, &migration->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_encryption(migration, export));
+    TRY(migration_read_json(migration, "openapi.json", &export->openapi));
+    TRY(seal_file_load(
+        migration->env, migration_get(migration, "dataDir"), &keys, &migration->error));
     export->env = migration->env;
     export->findings = &migration->findings;
     export->keys = &keys;
     err = etcd_export_run(export);
     export->keys = NULL;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     migration_print(migration, "  %" PRIu64 " objects at revision %" PRIu64 "", export->count,
         view_stat(export->view)->revision);
     return ERR_OK;
@@ -193,19 +187,10 @@ enum err handback_check(struct migration *migration)
     AUTO(view_release) struct view *view = NULL;
     struct etcd_export export = {0};
     bool is_running;
-    enum err err = check_certificates(migration);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_report(migration, FINDING_BLOCKER);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_state(migration, &view, &is_running);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_certificates(migration));
+    TRY(migration_report(migration, FINDING_BLOCKER));
+    TRY(read_state(migration, &view, &is_running));
     tree_set(&migration->findings.tree, &migration->progress, "handbackMachines",
         find_machines(migration, view, tree_at(&migration->progress, "machines")));
     migration_set(migration, "seedRevision",
@@ -221,17 +206,14 @@ enum err handback_check(struct migration *migration)
     findings_add(&migration->findings, FINDING_DIFFERENCE,
         "the annotation " TEMPLATE_GENERATION " of DaemonSets is raised; no pod restarts");
     export.view = view;
-    err = run_export(migration, &export);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(run_export(migration, &export));
     /* While the server is stopped, nobody can correct a Node, and all Leases expire anyway. */
     if (is_running) {
         well_known_check_leases(view, &migration->findings);
     }
-    err = handback_check_components(
-        migration, view, &export.openapi, is_running ? FINDING_BLOCKER : FINDING_LOSS);
-    return err == ERR_OK ? migration_report(migration, FINDING_WRITE) : err;
+    TRY(handback_check_components(
+        migration, view, &export.openapi, is_running ? FINDING_BLOCKER : FINDING_LOSS));
+    return migration_report(migration, FINDING_WRITE);
 }
 
 /* -- The copy ---------------------------------------------------------------------------------- */
@@ -255,8 +237,10 @@ static enum err flush(struct batch *batch)
     enum err err;
 
     tree_set(&batch->tree, &request, "success", batch->puts);
-    err = batch->tree.err == ERR_OK ? json_client_call(batch->etcd, "/v3/kv/txn", &request)
-                                    : batch->tree.err;
+    err = batch->tree.err;
+    if (err == ERR_OK) {
+        err = json_client_call(batch->etcd, "/v3/kv/txn", &request);
+    }
     arena_reset(batch->tree.arena);
     batch->puts = doc_array();
     batch->size = 0;
@@ -312,9 +296,8 @@ static enum err add_put(void *data, struct bytes key, struct bytes value)
 /* Write the rest of the batch, and delete the keys that belong to no object. */
 static enum err finish_batch(struct batch *batch)
 {
-    enum err err = flush(batch);
-
-    for (size_t i = 0; err == ERR_OK && i < batch->keys.count; i++) {
+    TRY(flush(batch));
+    for (size_t i = 0; i < batch->keys.count; i++) {
         const struct etcd_key *key = &batch->keys.items[i];
         struct doc range = doc_object(), operation = doc_object();
 
@@ -324,9 +307,11 @@ static enum err finish_batch(struct batch *batch)
         tree_set(&batch->tree, &range, "key", doc_binary(key->name));
         tree_set(&batch->tree, &operation, "request_delete_range", range);
         tree_append(&batch->tree, &batch->puts, operation);
-        err = batch->puts.count == TRANSACTION_PUTS_MAX ? flush(batch) : ERR_OK;
+        if (batch->puts.count == TRANSACTION_PUTS_MAX) {
+            TRY(flush(batch));
+        }
     }
-    return err == ERR_OK ? flush(batch) : err;
+    return flush(batch);
 }
 
 /* Make etcd's objects equal to those of `view`, and advance batch->etcd_revision. The caller sets
@@ -338,11 +323,9 @@ static enum err write_objects(
         .view = view, .on_value = add_put, .is_stored = is_stored, .data = batch};
     struct doc lease = doc_object();
     uint64_t count = 0;
-    enum err err = etcd_list(&migration->etcd, &migration->arena, &batch->keys);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(etcd_list(&migration->etcd, &migration->arena, &batch->keys));
     batch->etcd = &migration->etcd;
     batch->arena.size_max = BATCH_ARENA_MAX;
     batch->tree.arena = &batch->arena;
@@ -357,13 +340,8 @@ static enum err write_objects(
         err = finish_batch(batch);
     }
     arena_deinit(&batch->arena);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_report(migration, FINDING_LOSS);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(migration_report(migration, FINDING_LOSS));
     err = etcd_count(batch->etcd, ETCD_LAYOUT_ROOT, &count);
     if (err == ERR_OK && count != export.count) {
         return error_set(&migration->error, ERR_CONFLICT,
@@ -406,7 +384,8 @@ static enum err check_served(struct migration *migration, struct etcd_keys *keys
     enum err err = cluster_copy_read(&listed, keys, &migration->error);
 
     migration->findings.lines[FINDING_LOSS] = findings.lines[FINDING_BLOCKER];
-    return err == ERR_OK ? findings.tree.err : err;
+    TRY(err);
+    return findings.tree.err;
 }
 
 /* `view` is NULL if the server is stopped. */
@@ -419,13 +398,10 @@ static enum err compare(struct migration *migration, const struct view *view, ui
         .keys = &keys,
         .severity = FINDING_LOSS,
         .decisions_max = MIGRATION_DECISIONS_MAX};
-    enum err err = etcd_list(&migration->etcd, &migration->arena, &keys);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = view != NULL ? migration_compare(migration, &comparison) : check_served(migration, &keys);
-    return err == ERR_OK ? migration_report(migration, FINDING_LOSS) : err;
+    TRY(etcd_list(&migration->etcd, &migration->arena, &keys));
+    TRY(view != NULL ? migration_compare(migration, &comparison) : check_served(migration, &keys));
+    return migration_report(migration, FINDING_LOSS);
 }
 
 enum err handback_rehearse(struct migration *migration)
@@ -433,23 +409,11 @@ enum err handback_rehearse(struct migration *migration)
     AUTO(view_release) struct view *view = NULL;
     struct batch batch = {0};
     bool is_running;
-    enum err err = read_state(migration, &view, &is_running);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = write_objects(migration, view, &batch);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = handback_start_rehearsal(migration);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = compare(migration, is_running ? view : NULL, batch.etcd_revision);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_state(migration, &view, &is_running));
+    TRY(write_objects(migration, view, &batch));
+    TRY(handback_start_rehearsal(migration));
+    TRY(compare(migration, is_running ? view : NULL, batch.etcd_revision));
     /* A stopped server's log may end with entries that were never committed. */
     return put_pair(migration, HANDBACK_REHEARSED_KEY,
         is_running ? migration->copy.first_revision : 0, batch.etcd_revision);
@@ -478,27 +442,20 @@ enum err handback_copy(struct migration *migration)
     AUTO(view_release) struct view *view = NULL;
     struct batch batch = {0};
     uint64_t seed = 0;
-    enum err err = migration->ops->read_stopped(migration, &view);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration->ops->read_stopped(migration, &view));
     (void)text_read_uint(tree_text(&migration->progress, "seedRevision"), &seed);
     if (view_stat(view)->revision >= seed) {
         return error_set(
             &migration->error, ERR_CONFLICT, "reckon's revision has passed the new etcd's");
     }
     (void)find_machines(migration, view, tree_at(&migration->progress, "handbackMachines"));
-    err = get_pair(migration, HANDBACK_REHEARSED_KEY, &batch.reckon_revision, &batch.etcd_revision);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(get_pair(migration, HANDBACK_REHEARSED_KEY, &batch.reckon_revision, &batch.etcd_revision));
     if (!is_continuous(view, batch.reckon_revision)) {
         batch.reckon_revision = 0;
     }
-    err = write_objects(migration, view, &batch);
-    return err == ERR_OK ? put_pair(migration, COPIED_KEY, batch.etcd_revision, batch.client_keys)
-                         : err;
+    TRY(write_objects(migration, view, &batch));
+    return put_pair(migration, COPIED_KEY, batch.etcd_revision, batch.client_keys);
 }
 
 enum err handback_has_served(struct migration *migration, bool *out_has_served)
@@ -506,15 +463,9 @@ enum err handback_has_served(struct migration *migration, bool *out_has_served)
     AUTO(arena_deinit) struct arena arena = {.size_max = migration->arena.size_max};
     uint64_t revision, copied, unchanged = 0, present = 0;
     struct etcd_keys keys;
-    enum err err = get_pair(migration, COPIED_KEY, &revision, &copied);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = etcd_list(&migration->etcd, &arena, &keys);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(get_pair(migration, COPIED_KEY, &revision, &copied));
+    TRY(etcd_list(&migration->etcd, &arena, &keys));
     for (size_t i = 0; i < keys.count; i++) {
         if (is_client_key(keys.items[i].name)) {
             present++;

@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/schema.h"
 #include "server/data_dir.h"
@@ -35,12 +36,10 @@ static void on_accepted(void *data, struct env_stream *stream)
 static enum err choose_port(struct migration *migration)
 {
     AUTO(env_listener_destroy) struct env_listener *listener = NULL;
-    enum err err =
-        env_listen(migration->env, "127.0.0.1:0", on_accepted, NULL, &listener, &migration->error);
 
-    return err == ERR_OK ? migration_save(migration, "rehearsalPort",
-                               strrchr(env_listener_address(listener), ':') + 1)
-                         : err;
+    TRY(env_listen(migration->env, "127.0.0.1:0", on_accepted, NULL, &listener, &migration->error));
+    return migration_save(
+        migration, "rehearsalPort", strrchr(env_listener_address(listener), ':') + 1);
 }
 
 /* A container that proves that the component's image can be had, and that its flags parse. */
@@ -98,14 +97,12 @@ static enum err start_pod(struct migration *migration)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = DATA_FILE_SIZE_MAX};
     struct static_pod pod = migration->pods[COMPONENT_APISERVER];
-    enum err err = doc_copy(&migration->pods[COMPONENT_APISERVER].doc, &migration->arena, &pod.doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_copy(&migration->pods[COMPONENT_APISERVER].doc, &migration->arena, &pod.doc));
     edit_pod(migration, &pod);
-    err = pod.tree.err == ERR_OK ? doc_yaml_encode(&pod.doc, &text) : pod.tree.err;
-    return err == ERR_OK ? migration_start_pod(migration, NAME, buffer_bytes(&text)) : err;
+    TRY(pod.tree.err);
+    TRY(doc_yaml_encode(&pod.doc, &text));
+    return migration_start_pod(migration, NAME, buffer_bytes(&text));
 }
 
 /* Report the containers that the kubelet has tried in vain to start. */
@@ -152,27 +149,18 @@ static enum err check_ready(struct migration *migration)
 
 enum err handback_start_rehearsal(struct migration *migration)
 {
-    enum err err = choose_port(migration);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = start_pod(migration);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_open_api(migration, address_of(migration), &migration->rehearsal_api);
-    return err == ERR_OK ? migration_wait(migration, check_ready) : err;
+    TRY(choose_port(migration));
+    TRY(start_pod(migration));
+    TRY(migration_open_api(migration, address_of(migration), &migration->rehearsal_api));
+    return migration_wait(migration, check_ready);
 }
 
 enum err handback_stop_rehearsal(struct migration *migration)
 {
-    enum err err;
-
     json_client_close(&migration->rehearsal_api);
     if (migration_is(migration, "rehearsalPort", "")) {
         return ERR_OK;
     }
-    err = migration_stop_apiserver(migration, NAME, address_of(migration));
-    return err == ERR_OK ? migration_save(migration, "rehearsalPort", "") : err;
+    TRY(migration_stop_apiserver(migration, NAME, address_of(migration)));
+    return migration_save(migration, "rehearsalPort", "");
 }

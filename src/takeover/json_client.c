@@ -3,6 +3,7 @@
 
 #include "api/client/blocking_call.h"
 #include "base/auto.h"
+#include "base/try.h"
 
 enum { ARENA_MAX = 1 << 30, TIMEOUT_MS = 30000, ATTEMPTS_MAX = 2 };
 
@@ -15,12 +16,13 @@ enum err json_client_open(struct json_client *client, struct env *env, const cha
         .addresses_count = 1,
         .attempts_max = ATTEMPTS_MAX,
         .obeys_retry_after = true};
-    enum err err;
 
     *client = (struct json_client){.env = env, .arena = {.size_max = ARENA_MAX}, .error = error};
-    err = tls != NULL ? tls_context_create(tls, &client->tls, error) : ERR_OK;
+    if (tls != NULL) {
+        TRY(tls_context_create(tls, &client->tls, error));
+    }
     options.tls = client->tls;
-    return err == ERR_OK ? api_client_create(&options, &client->client) : err;
+    return api_client_create(&options, &client->client);
 }
 
 void json_client_close(struct json_client *client)

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/base64.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/tree.h"
 
@@ -34,14 +35,9 @@ uint64_t etcd_number(const struct json_client *client, const char *path)
 static enum err read_bytes(struct bytes text, struct arena *arena, struct bytes *out_bytes)
 {
     AUTO(buffer_deinit) struct buffer bytes = {.size_max = DOC_SIZE_MAX};
-    enum err err = base64_decode(text, &bytes);
 
-    if (err == ERR_OK) {
-        err = buffer_append(&bytes, "", 1);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(base64_decode(text, &bytes));
+    TRY(buffer_append(&bytes, "", 1));
     *out_bytes = bytes_of(arena_copy(arena, buffer_bytes(&bytes)), bytes.size - 1);
     return out_bytes->base != NULL ? ERR_OK : ERR_NO_MEMORY;
 }
@@ -64,22 +60,17 @@ static struct doc make_request(struct tree *tree, const char *key, const char *v
 static enum err post(
     struct json_client *client, const struct tree *tree, const char *path, struct doc request)
 {
-    return tree->err == ERR_OK ? json_client_call(client, path, &request) : tree->err;
+    TRY(tree->err);
+    return json_client_call(client, path, &request);
 }
 
 enum err etcd_get(struct json_client *client, const char *key, const char **out_value)
 {
     struct tree tree = {.arena = &client->arena};
     struct bytes value;
-    enum err err = post(client, &tree, "/v3/kv/range", make_request(&tree, key, NULL));
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_bytes(tree_text(tree_at(&client->response, "kvs.0"), "value"), tree.arena, &value);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(post(client, &tree, "/v3/kv/range", make_request(&tree, key, NULL)));
+    TRY(read_bytes(tree_text(tree_at(&client->response, "kvs.0"), "value"), tree.arena, &value));
     *out_value = (const char *)value.base;
     return ERR_OK;
 }
@@ -98,7 +89,6 @@ enum err etcd_create(
     struct doc condition = make_request(&tree, key, NULL), put = doc_object(),
                request = doc_object();
     struct doc conditions = doc_array(), puts = doc_array();
-    enum err err;
 
     tree_set(&tree, &condition, "target", doc_text("CREATE"));
     tree_set(&tree, &condition, "create_revision", doc_int(0));
@@ -107,8 +97,8 @@ enum err etcd_create(
     tree_append(&tree, &puts, put);
     tree_set(&tree, &request, "compare", conditions);
     tree_set(&tree, &request, "success", puts);
-    err = post(client, &tree, "/v3/kv/txn", request);
-    return err == ERR_OK ? etcd_get(client, key, out_value) : err;
+    TRY(post(client, &tree, "/v3/kv/txn", request));
+    return etcd_get(client, key, out_value);
 }
 
 enum err etcd_delete(struct json_client *client, const char *key)
@@ -122,14 +112,11 @@ enum err etcd_count(struct json_client *client, const char *key, uint64_t *out_c
 {
     struct tree tree = {.arena = &client->arena};
     struct doc request = make_request(&tree, key, NULL);
-    enum err err;
 
     tree_set(&tree, &request, "count_only", doc_bool(true));
-    err = post(client, &tree, "/v3/kv/range", request);
-    if (err == ERR_OK) {
-        *out_count = etcd_number(client, "count");
-    }
-    return err;
+    TRY(post(client, &tree, "/v3/kv/range", request));
+    *out_count = etcd_number(client, "count");
+    return ERR_OK;
 }
 
 static enum err get_page(struct json_client *client, const struct etcd_keys *keys)
@@ -157,27 +144,26 @@ enum err etcd_list(struct json_client *client, struct arena *arena, struct etcd_
     if (keys.items == NULL) {
         return ERR_NO_MEMORY;
     }
-    while (err == ERR_OK && keys.count < total) {
+    TRY(err);
+    while (keys.count < total) {
         const struct doc *page = tree_at(&client->response, "kvs");
 
         if (tree_count(page) == 0 || page->type != DOC_ARRAY || page->count > total - keys.count) {
             return error_set(client->error, ERR_PROTOCOL, "etcd's list of keys is incomplete");
         }
-        for (uint32_t i = 0; err == ERR_OK && i < page->count; i++) {
+        for (uint32_t i = 0; i < page->count; i++) {
             struct etcd_key *key = &keys.items[keys.count++];
 
             *key = (struct etcd_key){.created = number_at(&page->elements[i], "create_revision"),
                 .modified = number_at(&page->elements[i], "mod_revision")};
-            err = read_bytes(tree_text(&page->elements[i], "key"), arena, &key->name);
+            TRY(read_bytes(tree_text(&page->elements[i], "key"), arena, &key->name));
         }
-        if (err == ERR_OK && keys.count < total) {
-            err = get_page(client, &keys);
+        if (keys.count < total) {
+            TRY(get_page(client, &keys));
         }
     }
-    if (err == ERR_OK) {
-        *out_keys = keys;
-    }
-    return err;
+    *out_keys = keys;
+    return ERR_OK;
 }
 
 size_t etcd_keys_seek(const struct etcd_keys *keys, struct bytes name)

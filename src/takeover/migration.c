@@ -6,6 +6,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/try.h"
 
 #define ARENA_MAX ((size_t)8 << 30)
 
@@ -41,11 +42,9 @@ static void ignore_signal(void *data, int number)
 
 static enum err lock(struct migration *migration)
 {
-    enum err err = folder_make(migration->dir, &migration->error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(folder_make(migration->dir, &migration->error));
     err = env_dir_sync(migration->env, migration_path(migration, ".."));
     if (err == ERR_OK) {
         err = env_file_open(migration->env, migration_path(migration, "lock"),
@@ -56,7 +55,8 @@ static enum err lock(struct migration *migration)
     }
     /* Ignore SIGHUP, so that a lost SSH connection cannot interrupt the migration while the API is
      * down. */
-    return err == ERR_OK ? env_posix_on_signal(migration->env, SIGHUP, ignore_signal, NULL) : err;
+    TRY(err);
+    return env_posix_on_signal(migration->env, SIGHUP, ignore_signal, NULL);
 }
 
 static enum err read_progress(struct migration *migration)
@@ -67,24 +67,20 @@ static enum err read_progress(struct migration *migration)
         migration->error = (struct error){0};
         return ERR_OK;
     }
-    if (err == ERR_OK && !migration_is(migration, "format", "1")) {
+    TRY(err);
+    if (!migration_is(migration, "format", "1")) {
         return error_set(&migration->error, ERR_VERSION, "%s/progress.json has an unknown format",
             migration->dir);
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err open_plan(struct migration *migration)
 {
-    enum err err = migration->options->is_check ? ERR_OK : lock(migration);
-
-    if (err != ERR_OK) {
-        return err;
+    if (!migration->options->is_check) {
+        TRY(lock(migration));
     }
-    err = read_progress(migration);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_progress(migration));
     return migration->plan->open(migration);
 }
 
@@ -119,30 +115,17 @@ static void print_error(struct migration *migration, enum err err)
 static enum err run_abort(struct migration *migration)
 {
     const struct migration_plan *plan = migration->plan;
-    enum err err = ERR_OK;
 
     if (migration->step == 0) {
         migration_print(migration, "%s aborted: nothing had been changed.", plan->title);
         return ERR_OK;
     }
     if (!migration_is(migration, plan->name, MIGRATION_ABORTING)) {
-        err = plan->allow_abort(migration);
+        TRY(plan->allow_abort(migration));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_save(migration, plan->name, MIGRATION_ABORTING);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = plan->undo(migration);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_save(migration, plan->name, "");
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration_save(migration, plan->name, MIGRATION_ABORTING));
+    TRY(plan->undo(migration));
+    TRY(migration_save(migration, plan->name, ""));
     migration_print(migration, "%s aborted.", plan->title);
     return ERR_OK;
 }
@@ -154,7 +137,6 @@ static enum err run_steps(struct migration *migration)
 
     for (; migration->step < plan->count; migration->step++) {
         const struct migration_step *step = &plan->steps[migration->step];
-        enum err err;
 
         if (last != NULL && migration->step > migration_find_step(plan, last)) {
             migration_print(migration, "Stopped before the step %s. Run reckon %s to resume.",
@@ -164,14 +146,9 @@ static enum err run_steps(struct migration *migration)
         migration_print(migration, "[%u/%u] %s: %s", migration->step + 1, plan->count, step->name,
             step->summary);
         migration->error = (struct error){0};
-        err = step->run(migration);
-        if (err == ERR_OK) {
-            err = migration_save(migration, plan->name,
-                migration->step + 1 < plan->count ? step[1].name : MIGRATION_DONE);
-        }
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(step->run(migration));
+        TRY(migration_save(migration, plan->name,
+            migration->step + 1 < plan->count ? step[1].name : MIGRATION_DONE));
     }
     migration_print(migration, "%s complete.", plan->title);
     return ERR_OK;
@@ -179,18 +156,14 @@ static enum err run_steps(struct migration *migration)
 
 static enum err run_check(struct migration *migration)
 {
-    enum err err;
-
     if (migration->step > 0) {
         return error_set(&migration->error, ERR_CONFLICT,
             "the %s has already begun; its step is \"%s\"", migration->plan->name,
             migration_get(migration, migration->plan->name));
     }
-    err = migration->plan->steps[0].run(migration);
-    if (err == ERR_OK) {
-        migration_print(migration, "Nothing blocks the %s.", migration->plan->name);
-    }
-    return err;
+    TRY(migration->plan->steps[0].run(migration));
+    migration_print(migration, "Nothing blocks the %s.", migration->plan->name);
+    return ERR_OK;
 }
 
 static enum err run(struct migration *migration)
@@ -212,11 +185,10 @@ static enum err run(struct migration *migration)
         return err;
     }
     print_error(migration, err);
-    err = run_abort(migration);
-    return err != ERR_OK ? err
-                         : error_set(&migration->error, ERR_CANCELED,
-                               "the step %s failed, and was undone with all before it",
-                               migration->plan->steps[migration->step].name);
+    TRY(run_abort(migration));
+    return error_set(&migration->error, ERR_CANCELED,
+        "the step %s failed, and was undone with all before it",
+        migration->plan->steps[migration->step].name);
 }
 
 enum err migration_run(const struct migration_plan *plan, const struct migration_options *options,

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/data_dir.h"
 
 const char *migration_format(struct migration *migration, const char *format, ...)
@@ -42,11 +43,8 @@ const char *migration_path(struct migration *migration, const char *name)
 enum err migration_read(struct migration *migration, const char *path, struct bytes *out_text)
 {
     AUTO(pki_secret_deinit) struct buffer text = {.size_max = DOC_SIZE_MAX};
-    enum err err = data_dir_read_path(migration->env, path, &text, &migration->error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(data_dir_read_path(migration->env, path, &text, &migration->error));
     *out_text = bytes_of(arena_copy(&migration->arena, buffer_bytes(&text)), text.size);
     return out_text->base != NULL ? ERR_OK : ERR_NO_MEMORY;
 }
@@ -55,31 +53,29 @@ enum err migration_read_json(struct migration *migration, const char *name, stru
 {
     const char *path = migration_path(migration, name);
     struct bytes text;
-    enum err err = migration_read(migration, path, &text);
+    enum err err;
 
-    if (err == ERR_OK) {
-        err = doc_json_decode(text, &migration->arena, out_doc, &migration->error);
-        error_prefix(&migration->error, "%s", path);
-    }
+    TRY(migration_read(migration, path, &text));
+    err = doc_json_decode(text, &migration->arena, out_doc, &migration->error);
+    error_prefix(&migration->error, "%s", path);
     return err;
 }
 
 enum err migration_write_json(struct migration *migration, const char *name, const struct doc *doc)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = DOC_SIZE_MAX};
-    enum err err = doc_json_encode(doc, DOC_JSON_NARROW, &text);
 
-    return err == ERR_OK ? data_dir_write_path(migration->env, migration_path(migration, name),
-                               buffer_bytes(&text), &migration->error)
-                         : err;
+    TRY(doc_json_encode(doc, DOC_JSON_NARROW, &text));
+    return data_dir_write_path(
+        migration->env, migration_path(migration, name), buffer_bytes(&text), &migration->error);
 }
 
 enum err migration_copy_file(struct migration *migration, const char *from, const char *to)
 {
     struct bytes text;
-    enum err err = migration_read(migration, from, &text);
 
-    return err == ERR_OK ? data_dir_write_path(migration->env, to, text, &migration->error) : err;
+    TRY(migration_read(migration, from, &text));
+    return data_dir_write_path(migration->env, to, text, &migration->error);
 }
 
 const char *migration_get(struct migration *migration, const char *key)
@@ -104,9 +100,8 @@ enum err migration_save(struct migration *migration, const char *key, const char
 {
     migration_set(migration, "format", "1");
     migration_set(migration, key, value);
-    return migration->findings.tree.err == ERR_OK
-               ? migration_write_json(migration, "progress.json", &migration->progress)
-               : migration->findings.tree.err;
+    TRY(migration->findings.tree.err);
+    return migration_write_json(migration, "progress.json", &migration->progress);
 }
 
 enum err migration_report(struct migration *migration, enum finding first)

@@ -10,6 +10,7 @@
 #include "base/env_address.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/adopt/adopted_keys.h"
 #include "server/data_dir.h"
 #include "takeover/migration.h"
@@ -106,11 +107,9 @@ static enum err read_pod(struct migration *migration, const char *dir, enum comp
             "%s is missing: %s must be a static pod on this machine", path,
             static_pod_names[component]);
     }
-    if (err == ERR_OK) {
-        err = static_pod_parse(
-            text, &migration->arena, &migration->pods[component], &migration->error);
-        error_prefix(&migration->error, "%s", path);
-    }
+    TRY(err);
+    err = static_pod_parse(text, &migration->arena, &migration->pods[component], &migration->error);
+    error_prefix(&migration->error, "%s", path);
     return err;
 }
 
@@ -118,13 +117,10 @@ enum err migration_open_machine(struct migration *migration, const char *dir)
 {
     uint8_t cluster_id[16];
     const char *ca;
-    enum err err = ERR_OK;
+    enum err err;
 
-    for (enum component i = 0; i < COMPONENTS && err == ERR_OK; i++) {
-        err = read_pod(migration, dir, i);
-    }
-    if (err != ERR_OK) {
-        return err;
+    for (enum component i = 0; i < COMPONENTS; i++) {
+        TRY(read_pod(migration, dir, i));
     }
     ca = static_pod_path(&migration->pods[COMPONENT_APISERVER], "client-ca-file");
     if (strrchr(ca, '/') == NULL) {
@@ -143,7 +139,8 @@ enum err migration_open_machine(struct migration *migration, const char *dir)
     }
     migration->copy = (struct cluster_copy){
         .env = migration->env, .client = migration->api.client, .findings = &migration->findings};
-    return err == ERR_OK ? open_etcd(migration) : err;
+    TRY(err);
+    return open_etcd(migration);
 }
 
 enum err migration_open_api(
@@ -163,12 +160,8 @@ enum err migration_open_api(
         migration, migration_format(migration, "%s/ca.key", migration->pki), &ca.key);
 
     env_random(migration->env, profile.serial, sizeof profile.serial);
-    if (err == ERR_OK) {
-        err = pki_certificate_issue(&ca, &profile, &certificate, &key, &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(pki_certificate_issue(&ca, &profile, &certificate, &key, &migration->error));
     return json_client_open(out_client, migration->env, address,
         &(struct tls_options){.authority = buffer_bytes(&migration->authority.certificate),
             .certificate = buffer_bytes(&certificate),
@@ -251,25 +244,24 @@ enum err migration_compare(struct migration *migration, struct comparison *compa
 enum err migration_check_machines(struct migration *migration, const struct doc *machines)
 {
     uint64_t now_ms = env_wall_ms(migration->env);
-    enum err err = etcd_put(&migration->etcd,
-        migration_format(migration, "/reckon/present/%s", migration->name),
-        migration_format(migration, "%" PRIu64, now_ms));
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(machines); i++) {
+    TRY(etcd_put(&migration->etcd,
+        migration_format(migration, "/reckon/present/%s", migration->name),
+        migration_format(migration, "%" PRIu64, now_ms)));
+    for (uint32_t i = 0; i < tree_count(machines); i++) {
         struct bytes name = doc_key(&machines->members[i]);
         const char *value;
         uint64_t then_ms;
 
-        err = etcd_get(&migration->etcd,
-            migration_format(migration, "/reckon/present/%.*s", TEXT_OF(name)), &value);
-        if (err == ERR_OK &&
-            (!text_read_uint(bytes_of_string(value), &then_ms) || then_ms + PRESENT_MS < now_ms)) {
+        TRY(etcd_get(&migration->etcd,
+            migration_format(migration, "/reckon/present/%.*s", TEXT_OF(name)), &value));
+        if (!text_read_uint(bytes_of_string(value), &then_ms) || then_ms + PRESENT_MS < now_ms) {
             return error_set(&migration->error, ERR_PENDING, "run reckon %s on %.*s too%s",
                 migration->plan->name, TEXT_OF(name),
                 value[0] != '\0' ? "; if it is running, check the clocks" : "");
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Static pods ------------------------------------------------------------------------------- */
@@ -308,16 +300,16 @@ static const char *pod_path(struct migration *migration, const char *name)
 static enum err stop_pod(struct migration *migration, const char *name, const char *address)
 {
     uint64_t end_ms = env_now_ms(migration->env) + STOP_MS;
-    enum err err = folder_remove(pod_path(migration, name), &migration->error);
 
-    while (err == ERR_OK && !migration_is_closed(migration, address)) {
+    TRY(folder_remove(pod_path(migration, name), &migration->error));
+    while (!migration_is_closed(migration, address)) {
         if (env_now_ms(migration->env) > end_ms) {
             return error_set(&migration->error, ERR_TIMEOUT,
                 "the kubelet has not stopped %s, which still listens at %s", name, address);
         }
         wait_briefly(migration->env);
     }
-    return err == ERR_OK ? env_dir_sync(migration->env, migration->manifests) : err;
+    return env_dir_sync(migration->env, migration->manifests);
 }
 
 enum err migration_stop_pod(struct migration *migration, enum component component)
@@ -334,33 +326,29 @@ enum err migration_stop_apiserver(
     int pid = env_address_split(address, host, &port, NULL) == ERR_OK
                   ? migration->ops->find_listener(port, "kube-apiserver")
                   : 0;
-    enum err err = stop_pod(migration, name, address);
     struct error ignored;
 
-    if (err == ERR_OK && pid > 0 &&
+    TRY(stop_pod(migration, name, address));
+    if (pid > 0 &&
         folder_read(migration_format(migration, "/proc/%d/comm", pid), &program, &ignored) ==
             ERR_OK &&
         text_begins(buffer_bytes(&program), "kube-apiserver")) {
         (void)!migration->ops->send_signal(pid, SIGKILL);
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err migration_stop_kubernetes(struct migration *migration)
 {
-    enum err err = ERR_OK;
-
-    for (enum component i = COMPONENT_MANAGER; i < COMPONENTS && err == ERR_OK; i++) {
-        err = folder_remove(pod_path(migration, static_pod_names[i]), &migration->error);
+    for (enum component i = COMPONENT_MANAGER; i < COMPONENTS; i++) {
+        TRY(folder_remove(pod_path(migration, static_pod_names[i]), &migration->error));
     }
-    if (err == ERR_OK) {
-        err = migration_stop_apiserver(migration, static_pod_names[COMPONENT_APISERVER],
-            local_address(migration, COMPONENT_APISERVER));
+    TRY(migration_stop_apiserver(migration, static_pod_names[COMPONENT_APISERVER],
+        local_address(migration, COMPONENT_APISERVER)));
+    for (enum component i = COMPONENT_MANAGER; i < COMPONENTS; i++) {
+        TRY(migration_stop_pod(migration, i));
     }
-    for (enum component i = COMPONENT_MANAGER; i < COMPONENTS && err == ERR_OK; i++) {
-        err = migration_stop_pod(migration, i);
-    }
-    return err;
+    return ERR_OK;
 }
 
 /* Start a static pod by writing its manifest atomically. The temporary file's name begins with a
@@ -368,26 +356,22 @@ enum err migration_stop_kubernetes(struct migration *migration)
 enum err migration_start_pod(struct migration *migration, const char *name, struct bytes manifest)
 {
     const char *hidden = migration_format(migration, "%s/.reckon", migration->manifests);
-    enum err err = data_dir_write_path(migration->env, hidden, manifest, &migration->error);
 
-    return err == ERR_OK ? data_dir_rename(
-                               migration->env, hidden, pod_path(migration, name), &migration->error)
-                         : err;
+    TRY(data_dir_write_path(migration->env, hidden, manifest, &migration->error));
+    return data_dir_rename(migration->env, hidden, pod_path(migration, name), &migration->error);
 }
 
 enum err migration_start_kubernetes(struct migration *migration, enum component last)
 {
-    enum err err = ERR_OK;
-
-    for (enum component i = COMPONENT_APISERVER; i <= last && err == ERR_OK; i++) {
+    for (enum component i = COMPONENT_APISERVER; i <= last; i++) {
         struct bytes text;
 
-        err = migration_read(migration, manifest_path(migration, migration->dir, i), &text);
-        if (err == ERR_OK && !folder_has(manifest_path(migration, migration->manifests, i))) {
-            err = migration_start_pod(migration, static_pod_names[i], text);
+        TRY(migration_read(migration, manifest_path(migration, migration->dir, i), &text));
+        if (!folder_has(manifest_path(migration, migration->manifests, i))) {
+            TRY(migration_start_pod(migration, static_pod_names[i], text));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- reckon's server --------------------------------------------------------------------------- */

@@ -13,6 +13,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 
 /* A seccomp filter also covers libcurl and the resolver, which do not go through struct env. */
 static bool confine(void)
@@ -45,10 +46,9 @@ enum err rehearsal_enter(const char *dir, bool *out_is_rehearsal, struct error *
     if (!confine()) {
         return folder_fail(error, "cannot confine the rehearsal in", dir);
     }
-    err = folder_read(path, &text, error);
-    if (err == ERR_OK &&
-        (!text_read_uint(buffer_bytes(&text), &parent) || parent != (uint64_t)getppid())) {
+    TRY(folder_read(path, &text, error));
+    if (!text_read_uint(buffer_bytes(&text), &parent) || parent != (uint64_t)getppid()) {
         return error_set(error, ERR_REFUSED, "%s is left over from a rehearsal: remove it", dir);
     }
-    return err;
+    return ERR_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/schema_decode.h"
@@ -55,19 +56,10 @@ enum err static_pod_parse(
 {
     struct static_pod pod = {.tree = {.arena = arena}, .flags = doc_object()};
     struct doc given;
-    enum err err = doc_yaml_decode(text, arena, &given, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = schema_decode(builtin_kind(KIND_POD)->object, &given, arena, &pod.doc, NULL, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_flags(&pod, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_yaml_decode(text, arena, &given, error));
+    TRY(schema_decode(builtin_kind(KIND_POD)->object, &given, arena, &pod.doc, NULL, error));
+    TRY(read_flags(&pod, error));
     *out_pod = pod;
     return ERR_OK;
 }

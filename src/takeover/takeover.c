@@ -8,6 +8,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
 #include "takeover/migration.h"
@@ -78,21 +79,17 @@ static enum err check_frozen(struct migration *migration)
 {
     const char *value;
     bool is_frozen;
-    enum err err;
 
     if (!is_first(migration) && does_first_serve(migration)) {
         return ERR_OK;
     }
-    err = etcd_get(&migration->etcd, FIRST_KEY, &value);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(etcd_get(&migration->etcd, FIRST_KEY, &value));
     if (!text_begins(bytes_of_string(value), migration_get(migration, "clusterID"))) {
         return error_set(&migration->error, ERR_CANCELED, "the takeover was aborted on %s",
             migration_get(migration, "first"));
     }
-    err = etcd_is_frozen(&migration->etcd, &is_frozen);
-    return err != ERR_OK || is_frozen ? err : ERR_PENDING;
+    TRY(etcd_is_frozen(&migration->etcd, &is_frozen));
+    return is_frozen ? ERR_OK : ERR_PENDING;
 }
 
 static enum err check_all_present(struct migration *migration)
@@ -106,9 +103,10 @@ static enum err check_all_present(struct migration *migration)
 
 static enum err wait_for_machines(struct migration *migration)
 {
-    enum err err = migration_is(migration, "first", "") ? elect_first(migration) : ERR_OK;
-
-    return err == ERR_OK ? migration_wait(migration, check_all_present) : err;
+    if (migration_is(migration, "first", "")) {
+        TRY(elect_first(migration));
+    }
+    return migration_wait(migration, check_all_present);
 }
 
 static enum err check_first_has_frozen(struct migration *migration)
@@ -118,29 +116,22 @@ static enum err check_first_has_frozen(struct migration *migration)
     if (err != ERR_PENDING) {
         return err;
     }
-    err = migration_check_machines(migration, tree_at(&migration->progress, "machines"));
-    return err != ERR_OK ? err
-                         : error_set(&migration->error, ERR_PENDING, "%s has not frozen etcd yet",
-                               migration_get(migration, "first"));
+    TRY(migration_check_machines(migration, tree_at(&migration->progress, "machines")));
+    return error_set(&migration->error, ERR_PENDING, "%s has not frozen etcd yet",
+        migration_get(migration, "first"));
 }
 
 static enum err freeze(struct migration *migration)
 {
     uint64_t present = 0;
-    enum err err =
-        migration_wait(migration, is_first(migration) ? check_all_present : check_first_has_frozen);
 
-    if (err != ERR_OK || !is_first(migration)) {
-        return err;
+    TRY(migration_wait(
+        migration, is_first(migration) ? check_all_present : check_first_has_frozen));
+    if (!is_first(migration)) {
+        return ERR_OK;
     }
-    err = etcd_set_frozen(&migration->etcd, true);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = etcd_count(&migration->etcd, "/reckon/present/", &present);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(etcd_set_frozen(&migration->etcd, true));
+    TRY(etcd_count(&migration->etcd, "/reckon/present/", &present));
     if (present < tree_count(tree_at(&migration->progress, "machines"))) {
         return error_set(
             &migration->error, ERR_CANCELED, "the takeover was aborted on another machine");
@@ -185,22 +176,15 @@ static enum err write_join_certificate(struct migration *migration, const char *
     AUTO(pki_secret_deinit) struct buffer certificate = {.size_max = PKI_PEM_SIZE_MAX};
     AUTO(pki_secret_deinit) struct buffer key = {.size_max = PKI_PEM_SIZE_MAX};
     struct authority *ca = &migration->authority;
-    enum err err;
 
     if (!authority_parse_cluster(migration_get(migration, "clusterID"), ca->cluster_id)) {
         return ERR_MALFORMED;
     }
     authority_name_cluster(ca->cluster_id, ca->cluster_name);
     ca->life_ms = JOIN_CERTIFICATE_MS;
-    err = authority_issue_admin(
-        migration->env, ca, "reckon-takeover", &certificate, &key, &migration->error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(&certificate, key.base, key.size);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(authority_issue_admin(
+        migration->env, ca, "reckon-takeover", &certificate, &key, &migration->error));
+    TRY(buffer_append(&certificate, key.base, key.size));
     return data_dir_write_path(migration->env, path, buffer_bytes(&certificate), &migration->error);
 }
 
@@ -226,9 +210,7 @@ static enum err create_token(struct migration *migration)
         err = migration->ops->create_token(migration, path, ca_path, &token);
     }
     (void)!env_path_remove(migration->env, path);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     return data_dir_write_path(
         migration->env, token_path(migration), bytes_of_string(token), &migration->error);
 }
@@ -247,35 +229,21 @@ static enum err check_can_join(struct migration *migration)
 static enum err start(struct migration *migration)
 {
     struct migration_config config;
-    enum err err =
-        migration->ops->read_config(migration, migration_get(migration, "configDir"), &config);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration->ops->read_config(migration, migration_get(migration, "configDir"), &config));
     if (is_first(migration) && !migration_has_served(migration)) {
-        err = migration_wait(migration, check_copy_is_current);
+        TRY(migration_wait(migration, check_copy_is_current));
     } else if (!config.is_member) {
-        err = migration_wait(migration, check_can_join);
+        TRY(migration_wait(migration, check_can_join));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err =
-        migration->ops->start_server(migration, is_first(migration) ? NULL : token_path(migration));
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration->ops->start_server(
+        migration, is_first(migration) ? NULL : token_path(migration)));
     return migration_wait(migration, migration_check_api);
 }
 
 static enum err finish(struct migration *migration)
 {
-    enum err err = migration_wait(migration, migration_check_api);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration_wait(migration, migration_check_api));
     migration_print(migration, "  etcd's data stays in %s. Keep %s and %s for a handback.",
         static_pod_path(&migration->pods[COMPONENT_ETCD], "data-dir"), migration->dir,
         migration->pki);
@@ -312,8 +280,6 @@ static enum err withdraw(struct migration *migration)
 
 static enum err allow_abort(struct migration *migration)
 {
-    enum err err;
-
     if (migration->step > STEP_START ||
         (migration->step == STEP_START && migration_has_served(migration))) {
         return refuse_abort(migration);
@@ -324,54 +290,38 @@ static enum err allow_abort(struct migration *migration)
     if (migration->step < STEP_START) {
         return ERR_OK;
     }
-    err = migration_switch_server(migration, false);
-    if (err != ERR_OK || !migration_has_served(migration)) {
-        return err;
+    TRY(migration_switch_server(migration, false));
+    if (!migration_has_served(migration)) {
+        return ERR_OK;
     }
-    err = migration_switch_server(migration, true);
-    return err == ERR_OK ? refuse_abort(migration) : err;
+    TRY(migration_switch_server(migration, true));
+    return refuse_abort(migration);
 }
 
 static enum err thaw(struct migration *migration)
 {
     const char *value;
-    enum err err = etcd_get(&migration->etcd, FIRST_KEY, &value);
 
+    TRY(etcd_get(&migration->etcd, FIRST_KEY, &value));
     /* Only the first machine thaws etcd. Ask etcd which one that is, because a crash may have kept
      * the election's result out of the progress file. */
-    if (err != ERR_OK ||
-        strstr(value, migration_format(migration, " %s ", migration->name)) == NULL) {
-        return err;
+    if (strstr(value, migration_format(migration, " %s ", migration->name)) == NULL) {
+        return ERR_OK;
     }
-    err = etcd_set_frozen(&migration->etcd, false);
-    return err == ERR_OK ? etcd_delete(&migration->etcd, "/reckon/") : err;
+    TRY(etcd_set_frozen(&migration->etcd, false));
+    return etcd_delete(&migration->etcd, "/reckon/");
 }
 
 static enum err undo(struct migration *migration)
 {
-    enum err err = migration_restore_config(migration);
-
-    if (err == ERR_OK) {
-        err = takeover_remove_rehearsal(migration);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration_restore_config(migration));
+    TRY(takeover_remove_rehearsal(migration));
     if (is_first(migration) && !migration_has_served(migration)) {
-        err =
-            data_dir_remove(migration->env, migration_get(migration, "dataDir"), &migration->error);
+        TRY(data_dir_remove(
+            migration->env, migration_get(migration, "dataDir"), &migration->error));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_wait(migration, thaw);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration_start_kubernetes(migration, COMPONENT_SCHEDULER);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration_wait(migration, thaw));
+    TRY(migration_start_kubernetes(migration, COMPONENT_SCHEDULER));
     return migration_wait(migration, migration_check_api);
 }
 

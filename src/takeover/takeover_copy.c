@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/kubernetes_version.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "server/data_dir.h"
 #include "takeover/etcd_layout.h"
@@ -42,11 +43,8 @@ static enum err read_server_config(struct migration *migration)
         migration->options->config_dir != NULL ? migration->options->config_dir : "/etc/reckon";
     const char *listen;
     size_t size;
-    enum err err = migration->ops->read_config(migration, dir, &config);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration->ops->read_config(migration, dir, &config));
     listen = config.listen != NULL
                  ? config.listen
                  : migration_join_address(migration, advertised(migration), "7420");
@@ -86,14 +84,9 @@ static enum err translate_flags(struct migration *migration)
         flag_translation_read_files(migration->env, migration->pods, &migration->arena);
     struct bytes certificate;
     struct doc settings;
-    enum err err = migration_read(migration, path, &certificate);
 
-    if (err == ERR_OK) {
-        err = apiserver_crypto_names(certificate, &names, &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration_read(migration, path, &certificate));
+    TRY(apiserver_crypto_names(certificate, &names, &migration->error));
     settings = flag_translation_run(migration->pods, &files, migration->options->ignored_flags,
         buffer_bytes(&names), &migration->findings);
     tree_set(tree, &settings, "listen", doc_text(migration_get(migration, "listen")));
@@ -169,13 +162,8 @@ static enum err check_etcd(struct migration *migration)
         findings_add(&migration->findings, FINDING_BLOCKER,
             "a handback needs etcd's --data-dir on a hostPath volume, and no --wal-dir");
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_machines(migration);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(read_machines(migration));
     err = etcd_count(&migration->etcd, ETCD_LAYOUT_ROOT "masterleases/", &servers);
     if (servers > tree_count(tree_at(&migration->progress, "machines"))) {
         findings_add(
@@ -189,14 +177,9 @@ static enum err check_etcd(struct migration *migration)
 static enum err read_objects(struct migration *migration)
 {
     struct etcd_keys keys;
-    enum err err = etcd_list(&migration->etcd, &migration->arena, &keys);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = cluster_copy_read(&migration->copy, &keys, &migration->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+
+    TRY(etcd_list(&migration->etcd, &migration->arena, &keys));
+    TRY(cluster_copy_read(&migration->copy, &keys, &migration->error));
     migration_print(migration, "  %" PRIu64 " objects at revision %" PRIu64 "",
         migration->copy.objects.count, keys.revision);
     return ERR_OK;
@@ -207,19 +190,12 @@ static enum err check_objects(struct migration *migration)
     AUTO(buffer_deinit) struct buffer config = {.size_max = DATA_FILE_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer proxy_ca = {.size_max = PKI_PEM_SIZE_MAX};
     AUTO(view_release) struct view *view = NULL;
-    enum err err;
 
     block(migration, migration->ops->encode_settings(migration, &config));
-    err = cluster_copy_state(&migration->copy, buffer_bytes(&config), NULL, &view);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cluster_copy_state(&migration->copy, buffer_bytes(&config), NULL, &view));
     well_known_check(view, &migration->findings);
     well_known_check_leases(view, &migration->findings);
-    err = authority_proxy_ca(&migration->authority, &proxy_ca, &migration->error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(authority_proxy_ca(&migration->authority, &proxy_ca, &migration->error));
     return first_writes_predict(migration->env, view,
         buffer_bytes(&migration->authority.certificate), buffer_bytes(&proxy_ca),
         &migration->findings);
@@ -227,38 +203,30 @@ static enum err check_objects(struct migration *migration)
 
 static enum err prepare_handback(struct migration *migration)
 {
-    enum err err = json_client_call(&migration->api, "/openapi/v2", NULL);
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(json_client_call(&migration->api, "/openapi/v2", NULL));
     if (tree_at(&migration->api.response, "definitions") == NULL) {
         return error_set(&migration->error, ERR_MALFORMED, "cannot decode /openapi/v2");
     }
     (void)doc_object_remove(&migration->api.response, bytes_of_string("paths"));
-    err = handback_predict(migration, &migration->api.response);
-    return err != ERR_OK || migration->options->is_check
-               ? err
+    TRY(handback_predict(migration, &migration->api.response));
+    return migration->options->is_check
+               ? ERR_OK
                : migration_write_json(migration, "openapi.json", &migration->api.response);
 }
 
 /* Back up the static pod manifests and server.yaml, which an abort or a handback restores. */
 static enum err save_originals(struct migration *migration)
 {
-    enum err err = ERR_OK;
-
-    for (enum component i = 0; i < COMPONENTS && err == ERR_OK; i++) {
+    for (enum component i = 0; i < COMPONENTS; i++) {
         const char *name = migration_format(migration, "%s.yaml", static_pod_names[i]);
 
-        err = migration_copy_file(migration,
+        TRY(migration_copy_file(migration,
             migration_format(migration, "%s/%s", migration->manifests, name),
-            migration_path(migration, name));
+            migration_path(migration, name)));
     }
-    return err == ERR_OK ? migration_copy_file(migration,
-                               migration_format(migration, "%s/server.yaml",
-                                   migration_get(migration, "configDir")),
-                               migration_path(migration, "server.yaml"))
-                         : err;
+    return migration_copy_file(migration,
+        migration_format(migration, "%s/server.yaml", migration_get(migration, "configDir")),
+        migration_path(migration, "server.yaml"));
 }
 
 static void on_manifest_listed(void *data, const char *name)
@@ -311,31 +279,25 @@ enum err takeover_check(struct migration *migration)
         err = parts[i](migration);
     }
     block(migration, err);
-    err = migration_report(migration, FINDING_WRITE);
-    return err != ERR_OK || migration->options->is_check ? err : save_originals(migration);
+    TRY(migration_report(migration, FINDING_WRITE));
+    return migration->options->is_check ? ERR_OK : save_originals(migration);
 }
 
 static enum err create_final_data(struct migration *migration)
 {
     const char *dir = migration_get(migration, "dataDir");
-    /* Remove a data directory that an interrupted run may have left. */
-    enum err err = migration_has_served(migration)
-                       ? ERR_OK
-                       : data_dir_remove(migration->env, dir, &migration->error);
 
-    return err == ERR_OK ? migration->ops->create_data(migration, dir) : err;
+    /* Remove a data directory that an interrupted run may have left. */
+    if (!migration_has_served(migration)) {
+        TRY(data_dir_remove(migration->env, dir, &migration->error));
+    }
+    return migration->ops->create_data(migration, dir);
 }
 
 enum err takeover_copy(struct migration *migration)
 {
-    enum err err = read_objects(migration);
-
-    if (err == ERR_OK) {
-        err = migration_report(migration, FINDING_BLOCKER);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_objects(migration));
+    TRY(migration_report(migration, FINDING_BLOCKER));
     migration_set(migration, "etcdRevision",
         migration_format(migration, "%" PRIu64, migration->copy.revision));
     block(migration, create_final_data(migration));

@@ -10,6 +10,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "server/data_dir.h"
 #include "takeover/migration.h"
 #include "takeover/rehearsal_linux.h"
@@ -44,11 +45,7 @@ static void on_exited(void *data, int exit_code, int signal)
 
 static enum err write_files(struct migration *migration)
 {
-    enum err err = migration->ops->write_config(migration, path_of(migration, "/data/server.yaml"));
-
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(migration->ops->write_config(migration, path_of(migration, "/data/server.yaml")));
     return folder_write(path_of(migration, "/data/" REHEARSAL_FILE),
         bytes_of_string(migration_format(migration, "%d", migration->ops->own_pid())), 0600, false,
         &migration->error);
@@ -66,11 +63,10 @@ static enum err spawn(struct rehearsal *rehearsal)
         .dir = "/",
         .stdio = {-1, -1, -1},
         .files = {NULL, NULL, path_of(migration, "/data/stderr")}};
-    enum err err = migration->ops->own_path(program, &migration->error);
 
-    return err == ERR_OK ? env_process_spawn(migration->env, &options, on_exited, rehearsal,
-                               &rehearsal->process, &migration->error)
-                         : err;
+    TRY(migration->ops->own_path(program, &migration->error));
+    return env_process_spawn(
+        migration->env, &options, on_exited, rehearsal, &rehearsal->process, &migration->error);
 }
 
 static enum err report_exit(struct migration *migration)
@@ -88,7 +84,6 @@ static enum err report_exit(struct migration *migration)
 static enum err check_ready(struct migration *migration)
 {
     AUTO(buffer_deinit) struct buffer address = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err;
 
     if (migration->rehearsal->has_exited) {
         return ERR_CANCELED;
@@ -98,9 +93,9 @@ static enum err check_ready(struct migration *migration)
         return error_set(&migration->error, ERR_UNAVAILABLE, "the rehearsal's server is starting");
     }
     json_client_close(&migration->rehearsal_api);
-    err = migration_open_api(migration, migration_format(migration, "%.*s", TEXT_OF(address)),
-        &migration->rehearsal_api);
-    return err == ERR_OK ? json_client_call(&migration->rehearsal_api, "/readyz", NULL) : err;
+    TRY(migration_open_api(migration, migration_format(migration, "%.*s", TEXT_OF(address)),
+        &migration->rehearsal_api));
+    return json_client_call(&migration->rehearsal_api, "/readyz", NULL);
 }
 
 struct copying {
@@ -123,12 +118,9 @@ static enum err copy_final_data(struct migration *migration)
     const char *const args[] = {"cp", "-Rp", from, to, NULL};
     const struct env_process_options options = {.path = "cp", .args = args, .stdio = {-1, -1, 2}};
     struct copying copying = {.env = migration->env};
-    enum err err = env_process_spawn(
-        migration->env, &options, on_copied, &copying, &process, &migration->error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(env_process_spawn(
+        migration->env, &options, on_copied, &copying, &process, &migration->error));
     env_posix_run(migration->env);
     return copying.has_succeeded
                ? ERR_OK
@@ -138,18 +130,12 @@ static enum err copy_final_data(struct migration *migration)
 static enum err start(struct rehearsal *rehearsal)
 {
     struct migration *migration = rehearsal->migration;
-    enum err err = folder_remove(path_of(migration, "/data"), &migration->error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration->step > 0 ? copy_final_data(migration)
-                              : migration->ops->create_data(migration, path_of(migration, "/data"));
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = write_files(migration);
-    return err == ERR_OK ? spawn(rehearsal) : err;
+    TRY(folder_remove(path_of(migration, "/data"), &migration->error));
+    TRY(migration->step > 0 ? copy_final_data(migration)
+                            : migration->ops->create_data(migration, path_of(migration, "/data")));
+    TRY(write_files(migration));
+    return spawn(rehearsal);
 }
 
 static enum err run(struct rehearsal *rehearsal, migration_fn meanwhile)
@@ -208,5 +194,6 @@ enum err takeover_rehearse(struct migration *migration, migration_fn meanwhile)
     env_process_destroy(&rehearsal.process);
     removal = takeover_remove_rehearsal(migration);
     env_file_close(&rehearsal.lock);
-    return err != ERR_OK ? err : removal;
+    TRY(err);
+    return removal;
 }
