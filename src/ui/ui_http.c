@@ -7,6 +7,7 @@
 #include "api/http/http_body.h"
 #include "api/http/http_reason.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "ui/page_file.h"
 #include "ui/team/ui_team.h"
 #include "ui/ui_guard.h"
@@ -185,12 +186,11 @@ static enum err write_request(struct connection *connection)
         (const char *)accept.base, connection->text.size);
     struct bytes parts[] = {connection->head.method, bytes_of_string(" "), connection->head.target,
         bytes_of(head, (size_t)size), buffer_bytes(&connection->text)};
-    enum err err = ERR_OK;
 
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0] && err == ERR_OK; i++) {
-        err = buffer_append(&connection->forwarded, parts[i].base, parts[i].size);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        TRY(buffer_append(&connection->forwarded, parts[i].base, parts[i].size));
     }
-    return err;
+    return ERR_OK;
 }
 
 static void forward(struct connection *connection)
@@ -199,10 +199,13 @@ static void forward(struct connection *connection)
     struct bytes part;
     enum err err = write_request(connection);
 
-    err = err == ERR_OK ? http->options.connect(http->options.data, &connection->api) : err;
+    if (err == ERR_OK) {
+        err = http->options.connect(http->options.data, &connection->api);
+    }
     part = buffer_bytes(&connection->forwarded);
-    err =
-        err == ERR_OK ? env_stream_write(connection->api, &part, 1, on_forwarded, connection) : err;
+    if (err == ERR_OK) {
+        err = env_stream_write(connection->api, &part, 1, on_forwarded, connection);
+    }
     if (err != ERR_OK) {
         fail(connection, 502, "kubectl proxy is not responding: restart reckon ui.");
         return;
@@ -258,12 +261,13 @@ static enum err parse_request(struct connection *connection, bool *out_is_whole)
     if (size > 0) {
         err = buffer_append(&connection->head_text, input.base, size);
         buffer_consume(&connection->input, size);
-        err = err == ERR_OK
-                  ? http_head_decode(buffer_bytes(&connection->head_text), &connection->head)
-                  : err;
+        if (err == ERR_OK) {
+            err = http_head_decode(buffer_bytes(&connection->head_text), &connection->head);
+        }
         http_body_begin(&connection->body, &connection->head);
     }
-    if (err == ERR_OK && connection->head_text.size > 0) {
+    TRY(err);
+    if (connection->head_text.size > 0) {
         err = http_body_take(&connection->body, &connection->input, &connection->text);
         *out_is_whole = http_body_is_whole(&connection->body);
     }
@@ -283,7 +287,9 @@ static void on_read(void *data, enum err result, struct bytes chunk)
         return; /* Each connection serves only one request. */
     }
     result = buffer_append(&connection->input, chunk.base, chunk.size);
-    result = result == ERR_OK ? parse_request(connection, &is_whole) : result;
+    if (result == ERR_OK) {
+        result = parse_request(connection, &is_whole);
+    }
     connection->is_served = is_whole || result != ERR_OK;
     if (result != ERR_OK) {
         fail(connection, result == ERR_TOO_BIG ? 413 : 400, "Malformed or oversized request.");

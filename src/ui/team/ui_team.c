@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/groups/admissionregistration/webhook_config.h"
 #include "server/config/key_file.h"
 
@@ -15,11 +16,12 @@ static enum err read_file(
     struct ui_team *team, const char *path, struct bytes *out_text, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = FILE_SIZE_MAX};
-    enum err err =
-        path != NULL ? key_file_read_value(team->options.env, path, &text, error) : ERR_OK;
 
-    if (path == NULL || err != ERR_OK) {
-        return err;
+    if (path != NULL) {
+        TRY(key_file_read_value(team->options.env, path, &text, error));
+    }
+    if (path == NULL) {
+        return ERR_OK;
     }
     if (text.size == 0) {
         return error_set(error, ERR_INVALID, "%s is empty", path);

@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "ui/team/ui_team_scopes.h"
 
@@ -29,13 +30,11 @@ enum err team_discover(struct ui_team *team, struct error *error)
         .url = text_format(&team->arena, "%s%s.well-known/openid-configuration", issuer,
             issuer[strlen(issuer) - 1] == '/' ? "" : "/")};
     struct doc found;
-    enum err err = text_begins(request.url, "https://")
-                       ? oidc_fetch_json(&team->fetch, &request, &team->arena, &found, error)
-                       : error_set(error, ERR_INVALID, "expected an https URL");
 
-    if (err != ERR_OK) {
-        return err;
+    if (!text_begins(request.url, "https://")) {
+        return error_set(error, ERR_INVALID, "expected an https URL");
     }
+    TRY(oidc_fetch_json(&team->fetch, &request, &team->arena, &found, error));
     if (!TEXT_IS(&found, OIDCDiscovery.issuer, issuer)) {
         return error_set(error, ERR_INVALID, "the provider's issuer is \"%.*s\"",
             TEXT_OF(GET_TEXT(&found, OIDCDiscovery.issuer)));

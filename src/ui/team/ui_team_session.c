@@ -9,6 +9,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 enum {
     USER_SESSIONS_MAX = 16,
@@ -119,11 +120,9 @@ enum err team_session_ask(const struct team_session *session, const struct team_
             TEXT_OF(request->accepted.size > 0 ? request->accepted : bytes_of_string("*/*")),
             request->body.size),
         request->body};
-    enum err err = api_connection_create(&options, out_connection, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(api_connection_create(&options, out_connection, error));
     err = api_connection_ask(
         *out_connection, parts, sizeof parts / sizeof parts[0], false, request->data);
     if (err != ERR_OK) {
