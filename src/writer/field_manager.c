@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/field_manager.h"
 
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/groups/apps/template_generation.h"
@@ -81,7 +82,6 @@ enum err field_manager_update(struct tree *tree, const struct schema_kind *kind,
     struct doc nothing = doc_object();
     struct doc empty;
     struct doc after;
-    enum err err = ERR_OK;
 
     if (field_manager->managers.type == DOC_ARRAY) {
         set_managers(tree, object, owned(tree, kind, field_manager->managers));
@@ -91,10 +91,7 @@ enum err field_manager_update(struct tree *tree, const struct schema_kind *kind,
         return ERR_OK;
     }
     if (old == NULL) {
-        err = schema_decode(kind->object, &nothing, tree->arena, &empty, NULL, NULL);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(schema_decode(kind->object, &nothing, tree->arena, &empty, NULL, NULL));
     }
     after = field_manager->asked.type != DOC_NULL
                 ? field_manager->asked

@@ -6,6 +6,7 @@
 #include "base/doc_msgpack.h"
 #include "base/doc_walk.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
@@ -227,8 +228,8 @@ static enum err write_text(struct bytes value, struct buffer *out)
     }
     if (err == ERR_MALFORMED) {
         buffer_clear(out);
-        err = buffer_append(out, &(uint8_t){IS_TEXT}, 1);
-        err = err == ERR_OK ? buffer_append(out, value.base, value.size) : err;
+        TRY(buffer_append(out, &(uint8_t){IS_TEXT}, 1));
+        err = buffer_append(out, value.base, value.size);
     }
     return err;
 }
@@ -273,9 +274,9 @@ enum err secret_close_any(const struct schema_kind *kind, const struct seal_key 
 {
     struct visit visit = {
         .tree = {.arena = arena}, .uid = uid, .key = key, .on_value = encrypt_value};
-    enum err err = secret_close(key, uid, object, arena, out_object);
 
-    return err != ERR_OK || secret_has(kind) ? err : visit_leaves(&visit, kind, out_object);
+    TRY(secret_close(key, uid, object, arena, out_object));
+    return secret_has(kind) ? ERR_OK : visit_leaves(&visit, kind, out_object);
 }
 
 enum err secret_rekey(const struct view *view, const struct object *object,
@@ -285,7 +286,6 @@ enum err secret_rekey(const struct view *view, const struct object *object,
     const struct schema_kind *kind = NULL;
     struct object_key name;
     struct doc doc;
-    enum err err;
 
     if (object_key_decode(object_key_encoded(object), &name) == ERR_OK) {
         kind = registry_kind_of(view, &name);
@@ -293,16 +293,15 @@ enum err secret_rekey(const struct view *view, const struct object *object,
     if (kind == NULL) {
         return ERR_CORRUPT;
     }
-    err = doc_msgpack_decode(object_body(object), &arena, &doc, NULL);
-    if (err == ERR_OK && secret_is_in_doc(&doc)) {
-        err = decrypter.open != NULL
-                  ? decrypter.open(decrypter.data, view, object_uid(object), &arena, &doc)
-                  : ERR_UNAVAILABLE;
+    TRY(doc_msgpack_decode(object_body(object), &arena, &doc, NULL));
+    if (secret_is_in_doc(&doc)) {
+        if (decrypter.open == NULL) {
+            return ERR_UNAVAILABLE;
+        }
+        TRY(decrypter.open(decrypter.data, view, object_uid(object), &arena, &doc));
     }
-    if (err == ERR_OK) {
-        err = secret_close_any(kind, key, object_uid(object), &doc, &arena, &doc);
-    }
-    return err == ERR_OK ? doc_msgpack_encode(&doc, DOC_WALK_AS_IS, out_body) : err;
+    TRY(secret_close_any(kind, key, object_uid(object), &doc, &arena, &doc));
+    return doc_msgpack_encode(&doc, DOC_WALK_AS_IS, out_body);
 }
 
 /* -- Decryption -------------------------------------------------------------------------------- */
@@ -311,16 +310,15 @@ static enum err read_text(struct tree *tree, struct bytes text, struct doc *out_
 {
     AUTO(buffer_deinit) struct buffer value = {0};
     struct bytes rest = bytes_of(text.base + 1, text.size - 1);
-    enum err err;
 
     buffer_init(&value, 2 * VALUE_MAX);
     if (text.base[0] == IS_TEXT) {
-        err = buffer_append(&value, rest.base, rest.size);
+        TRY(buffer_append(&value, rest.base, rest.size));
     } else {
-        err = text.base[0] == IS_BASE64 ? base64_encode(rest, &value) : ERR_VERSION;
-    }
-    if (err != ERR_OK) {
-        return err;
+        if (text.base[0] != IS_BASE64) {
+            return ERR_VERSION;
+        }
+        TRY(base64_encode(rest, &value));
     }
     *out_value = tree_copy_text(tree, buffer_bytes(&value));
     return tree->err;
@@ -349,13 +347,12 @@ enum err secret_open_part(const struct secret_keys *keys, enum secret_part part,
     struct doc *out_object)
 {
     struct visit visit = {.part = part, .uid = uid, .keys = keys, .on_value = decrypt_value};
-    enum err err;
 
     tree_init(&visit.tree, arena);
-    err = visit_all(&visit, object, out_object);
-    return err == ERR_OK && part == SECRET_ALL && secret_is_in_doc(out_object)
+    TRY(visit_all(&visit, object, out_object));
+    return part == SECRET_ALL && secret_is_in_doc(out_object)
                ? visit_leaves(&visit, NULL, out_object)
-               : err;
+               : ERR_OK;
 }
 
 enum err secret_open(const struct secret_keys *keys, const uint8_t uid[OBJECT_UID_SIZE],
@@ -385,7 +382,9 @@ static void blank_value(struct visit *visit, struct bytes place, struct doc *val
     if (err == ERR_OK) {
         *value = tree_copy_text(&visit->tree, buffer_bytes(&text));
     }
-    visit->tree.err = visit->tree.err == ERR_OK ? err : visit->tree.err;
+    if (visit->tree.err == ERR_OK) {
+        visit->tree.err = err;
+    }
 }
 
 enum err secret_blank(const struct doc *object, struct arena *arena, struct doc *out_object)

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -72,39 +73,35 @@ static enum err guard_epoch(struct writing *writing)
         .key = guard_admission_epoch(),
         .uid = uid,
         .payload = bytes_of(empty_map, sizeof empty_map)};
-    enum err err = ERR_OK;
 
     if (writing->is_admitted) {
         const struct object *epoch = view_get(writing->source.view, &rewrite.key);
 
-        err = writing_guard(writing, &rewrite.key, epoch == NULL ? 0 : object_revision(epoch));
+        TRY(writing_guard(writing, &rewrite.key, epoch == NULL ? 0 : object_revision(epoch)));
     }
-    return err == ERR_OK && changes_rules(writing) ? writing_add(writing, &rewrite) : err;
+    return changes_rules(writing) ? writing_add(writing, &rewrite) : ERR_OK;
 }
 
 enum err writing_encode(struct writing *writing, struct buffer *out_body)
 {
-    enum err err = admission_quota_close(writing);
     uint8_t *salt;
 
-    if (err != ERR_OK || writing->count == 0) {
-        return err;
+    TRY(admission_quota_close(writing));
+    if (writing->count == 0) {
+        return ERR_OK;
     }
-    err = guard_epoch(writing);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(guard_epoch(writing));
     salt = buffer_reserve(out_body, SALT_SIZE);
     if (salt == NULL) {
         return ERR_NO_MEMORY;
     }
     fill_random(writing, salt, SALT_SIZE);
     buffer_commit(out_body, SALT_SIZE);
-    err = command_encode(writing->operations, writing->count, out_body);
+    TRY(command_encode(writing->operations, writing->count, out_body));
     /* A heartbeat is not logged, and can have no guards. */
-    return err == ERR_OK && (!writing->is_heartbeat || writing->source.caller.is_controller)
+    return !writing->is_heartbeat || writing->source.caller.is_controller
                ? guard_encode(writing->guards, writing->guards_count, out_body)
-               : err;
+               : ERR_OK;
 }
 
 /* -- Creation ---------------------------------------------------------------------------------- */
@@ -223,11 +220,9 @@ static enum err begin_object(struct writing *writing, const struct schema_kind *
     if (metadata.name.size == 0 && prefix.size > 0) {
         metadata.name = writing_name(writing, prefix);
     }
-    if (err == ERR_OK && metadata.namespace.size > 0) {
-        err = check_namespace(writing, kind, object, &metadata);
-    }
-    if (err != ERR_OK) {
-        return err;
+    TRY(err);
+    if (metadata.namespace.size > 0) {
+        TRY(check_namespace(writing, kind, object, &metadata));
     }
     if (past->uid != NULL) {
         memcpy(uid, past->uid, UUID_SIZE);
@@ -247,7 +242,8 @@ static enum err validation_result(const struct writing *writing)
 {
     const struct issues *issues = &writing->issues;
 
-    return issues->err != ERR_OK ? issues->err : issues->count > 0 ? ERR_INVALID : ERR_OK;
+    TRY(issues->err);
+    return issues->count > 0 ? ERR_INVALID : ERR_OK;
 }
 
 /* Move the last operation to index `first`. An object precedes the operations that admission added
@@ -279,47 +275,20 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
     uint32_t first = writing->count;
     struct admission_chain chain;
     uint8_t *uid = NULL;
-    enum err err = begin_object(writing, kind, past, object, &uid);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = schema_default(kind->object, object, writing->source.arena);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = field_manager_update(&writing->tree, kind, &writing->field_manager, NULL, object);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = admission_write_mutate_new(&chain, &admission, is_named);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(begin_object(writing, kind, past, object, &uid));
+    TRY(schema_default(kind->object, object, writing->source.arena));
+    TRY(field_manager_update(&writing->tree, kind, &writing->field_manager, NULL, object));
+    TRY(admission_write_mutate_new(&chain, &admission, is_named));
     /* A restored object was prepared before, but a namespace may have lost its finalizer since. */
     if (ratchet_restored_version(writing) == NULL || kind->builtin == KIND_NAMESPACE) {
         (void)admission_prepare(&writing->tree, writing->source.view, kind, NULL, NULL, object);
     }
-    err = admission_rules_apply(&admission);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = ratchet_validate_new(writing, kind, object);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = admission_rules_check(&admission);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = admission_chain_validate(&chain);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = writing_put(writing, kind, NULL, uid, object);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_rules_apply(&admission));
+    TRY(ratchet_validate_new(writing, kind, object));
+    TRY(admission_rules_check(&admission));
+    TRY(admission_chain_validate(&chain));
+    TRY(writing_put(writing, kind, NULL, uid, object));
     bring_forward(writing, first);
     CHECK(writing->operations[first].uid == uid);
     CHECK(writing->operations[first].expected_revision == 0);
@@ -337,22 +306,14 @@ static enum err drop(struct writing *writing, const struct schema_kind *kind,
         .is_expecting = true,
         .expected_revision = object_revision(object)};
 
-    enum err err;
-
     if (object_key_decode(object_key_encoded(object), &operation.key) != ERR_OK) {
         return ERR_CORRUPT;
     }
     admission_quota_leave(writing, object);
-    err = kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION
-              ? custom_writing_drop_definition(writing, object, doc)
-              : ERR_OK;
-    if (err != ERR_OK) {
-        return err;
+    if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+        TRY(custom_writing_drop_definition(writing, object, doc));
     }
-    err = writing_add(writing, &operation);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(writing_add(writing, &operation));
     return admission_quota_charge(writing, kind, doc, NULL, false);
 }
 
@@ -420,17 +381,15 @@ static struct doc with_node(struct tree *tree, const struct doc *old, const stru
 static enum err check_change(struct writing *writing, const struct writing_change *change,
     const struct doc *held, const struct doc *object)
 {
-    enum err err;
-
     if (!change->is_whole && part_is_of_spec(change->part)) {
         held = object; /* part_merge() has already reset the immutable fields. */
     }
-    err = ratchet_validate_change(writing, change, held, object);
-    if (err == ERR_OK && !change->is_whole) {
+    TRY(ratchet_validate_change(writing, change, held, object));
+    if (!change->is_whole) {
         part_check(change->part, change->old, object, &writing->issues);
-        err = validation_result(writing);
+        TRY(validation_result(writing));
     }
-    return err;
+    return ERR_OK;
 }
 
 static void prepare_change(struct writing *writing, const struct writing_change *change,
@@ -447,10 +406,10 @@ static enum err mutate_change(struct admission_chain *chain, const struct admiss
     const struct writing_change *change, const struct doc *held)
 {
     struct writing *writing = admission->writing;
-    enum err err = admission_write_mutate_change(chain, admission, change->part);
 
-    if (err != ERR_OK || chain->changes == 0) {
-        return err;
+    TRY(admission_write_mutate_change(chain, admission, change->part));
+    if (chain->changes == 0) {
+        return ERR_OK;
     }
     if (!change->is_whole) {
         part_merge(&writing->tree, change->kind, change->part, change->old, admission->object);
@@ -469,7 +428,7 @@ static enum err complete_change(
     struct field_manager field_manager = writing->field_manager;
     struct doc held = *change->old; /* The baseline for validation and the generation. */
     struct admission_chain chain;
-    enum err err = ERR_OK;
+    struct tree tree;
 
     if (change->is_whole && change->kind->builtin == KIND_POD) {
         held = with_node(&writing->tree, change->old, object);
@@ -477,40 +436,21 @@ static enum err complete_change(
     if (!change->is_whole) {
         field_manager.asked = part_is_of_spec(change->part) ? *object : doc_null();
         part_merge(&writing->tree, change->kind, change->part, change->old, object);
-        err = schema_default(change->kind->object, object, writing->source.arena);
+        TRY(schema_default(change->kind->object, object, writing->source.arena));
     }
-    if (err == ERR_OK) {
-        /* A separate tree keeps ERR_PENDING out of writing->tree, where it would persist. */
-        struct tree tree = {.arena = writing->source.arena};
-
-        keep_metadata(writing, change, &held, object);
-        /* A conversion webhook cannot read the encrypted values in a controller's write. */
-        if (!webhook_conversion_is_used(writing, change->kind) || !secret_is_in_doc(object)) {
-            field_manager.writer.converter =
-                webhook_conversion_converter(writing, change->kind, true);
-        }
-        err = field_manager_update(&tree, change->kind, &field_manager, change->old, object);
+    /* A separate tree keeps ERR_PENDING out of writing->tree, where it would persist. */
+    tree = (struct tree){.arena = writing->source.arena};
+    keep_metadata(writing, change, &held, object);
+    /* A conversion webhook cannot read the encrypted values in a controller's write. */
+    if (!webhook_conversion_is_used(writing, change->kind) || !secret_is_in_doc(object)) {
+        field_manager.writer.converter = webhook_conversion_converter(writing, change->kind, true);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(field_manager_update(&tree, change->kind, &field_manager, change->old, object));
     prepare_change(writing, change, &held, object);
-    err = mutate_change(&chain, &admission, change, &held);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = admission_rules_apply(&admission);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_change(writing, change, &held, object);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = admission_rules_check(&admission);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(mutate_change(&chain, &admission, change, &held));
+    TRY(admission_rules_apply(&admission));
+    TRY(check_change(writing, change, &held, object));
+    TRY(admission_rules_check(&admission));
     return admission_chain_validate(&chain);
 }
 
@@ -527,12 +467,9 @@ enum err writing_change(
     *object = untyped(&writing->tree, object);
     change.old = &old;
     writing->is_heartbeat = false;
-    if (err == ERR_OK) {
-        err = complete_change(writing, &change, object);
-    }
-    if (err != ERR_OK || writing->tree.err != ERR_OK) {
-        return err != ERR_OK ? err : writing->tree.err;
-    }
+    TRY(err);
+    TRY(complete_change(writing, &change, object));
+    TRY(writing->tree.err);
     CHECK(writing->count >= first);
     if (!change.is_fence && managed_fields_are_alike(&writing->tree, object, &old)) {
         writing->count = first;
@@ -542,10 +479,7 @@ enum err writing_change(
         writing->count = first; /* Discard the operations that admission added. */
         return drop(writing, change.kind, change.before, &old);
     }
-    err = writing_put(writing, change.kind, change.before, NULL, object);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(writing_put(writing, change.kind, change.before, NULL, object));
     bring_forward(writing, first);
     CHECK(writing->operations[first].is_expecting);
     CHECK(writing->operations[first].expected_revision == object_revision(change.before));
@@ -564,28 +498,25 @@ static enum err write_pod_removal(struct writing *writing, const struct object *
     const struct doc *stored, const struct doc *marked, enum removal_outcome outcome)
 {
     const struct schema_kind *kind = builtin_kind(KIND_POD);
-    enum err err;
 
     if (outcome == REMOVAL_NOW) {
         return drop(writing, kind, before, stored);
     }
-    err = writing_put(writing, kind, before, NULL, marked);
-    return err == ERR_OK ? admission_quota_charge(writing, kind, stored, marked, false) : err;
+    TRY(writing_put(writing, kind, before, NULL, marked));
+    return admission_quota_charge(writing, kind, stored, marked, false);
 }
 
 enum err writing_remove(struct writing *writing, const struct schema_kind *kind,
     const struct object *before, const struct removal_options *options, struct doc *object,
     enum removal_outcome *out_outcome)
 {
-    enum err err = admission_write_delete(writing, kind, options, object);
-    const struct doc stored = *object;
+    struct doc stored;
 
-    if (err == ERR_OK && kind->custom != NULL) {
+    TRY(admission_write_delete(writing, kind, options, object));
+    stored = *object;
+    if (kind->custom != NULL) {
         /* Require the CRD to be unchanged, because an undelete may cancel its deletion. */
-        err = custom_writing_guard(writing, kind);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(custom_writing_guard(writing, kind));
     }
     if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
         crd_status_begin_deletion(writing, object);

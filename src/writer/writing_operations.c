@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/form.h"
 #include "state/level.h"
@@ -62,7 +63,6 @@ static enum err to_stored(struct writing *writing, const struct schema_kind *kin
 {
     struct arena *arena = writing->source.arena;
     struct doc converted = *object;
-    enum err err;
 
     if (kind->custom == NULL) {
         return form_to_stored(kind, object, arena, out_stored);
@@ -71,9 +71,8 @@ static enum err to_stored(struct writing *writing, const struct schema_kind *kin
         !webhook_conversion_is_used(writing, kind)) {
         return object_custom_write(kind, object, arena, out_stored);
     }
-    err = webhook_conversion_apply(writing, kind, kind->custom->storage, &converted);
-    return err == ERR_OK ? object_custom_write(kind->custom->storage, &converted, arena, out_stored)
-                         : err;
+    TRY(webhook_conversion_apply(writing, kind, kind->custom->storage, &converted));
+    return object_custom_write(kind->custom->storage, &converted, arena, out_stored);
 }
 
 /* Return the base for a delta: the logged version of `before`, without later heartbeats. Falls back
@@ -95,18 +94,13 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
     bool is_delta = false;
     struct doc stored;
     uint8_t *copy;
-    enum err err = to_stored(writing, kind, object, &stored);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(to_stored(writing, kind, object, &stored));
     if (writing->source.seal != NULL && secret_is_required(writing->source.view, kind) &&
         !secret_is_public(&operation->key)) {
-        err = secret_close_any(kind->custom != NULL ? kind->custom->storage : kind,
-            writing->source.seal, operation->uid, &stored, arena, &stored);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(secret_close_any(kind->custom != NULL ? kind->custom->storage : kind,
+            writing->source.seal, operation->uid, &stored, arena, &stored));
     }
     if (before == NULL && buffer_reserve(&payload, USUAL_BODY_SIZE) == NULL) {
         return ERR_NO_MEMORY;
@@ -120,9 +114,7 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
             "managedFields",
             OBJECT_BODY_MAX >> 20);
     }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     arena_release(arena, mark); /* Free the intermediate documents. */
     copy = arena_copy(arena, buffer_bytes(&payload));
     operation->kind = is_delta ? OPERATION_DELTA : OPERATION_PUT;
@@ -140,13 +132,12 @@ enum err writing_put(struct writing *writing, const struct schema_kind *kind,
         .uid = before != NULL ? object_uid(before) : uid,
         .is_expecting = true,
         .expected_revision = before != NULL ? object_revision(before) : 0};
-    enum err err;
 
     if (kind->is_namespaced) {
         operation.key.namespace = GET_TEXT(metadata, ObjectMeta.namespace);
     }
-    err = set_payload(writing, kind, before, object, &operation);
-    return err == ERR_OK ? writing_add(writing, &operation) : err;
+    TRY(set_payload(writing, kind, before, object, &operation));
+    return writing_add(writing, &operation);
 }
 
 enum err writing_put_again(struct writing *writing, uint32_t place, const struct schema_kind *kind,

@@ -7,6 +7,7 @@
 #include "base/ip.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/network/port_list.h"
@@ -161,11 +162,8 @@ static enum err add_service_ports(struct check *check, const struct object *serv
     struct bytes held;
     struct doc doc;
     struct ip ip;
-    enum err err = pick_read(object_body(service), wanted, check->arena, &doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(pick_read(object_body(service), wanted, check->arena, &doc));
     if (port_list_find_held(GET(&doc, Service.status.conditions), &held)) {
         port_bitmap_add(&check->held, held);
     }
@@ -290,12 +288,12 @@ static enum err check_all(struct check *check, enum builtin kind, check_fn on_re
     const struct view *view = check->admission->writing->source.view;
     struct view_list list;
     const struct object *object;
-    enum err err = view_list_kind(&list, view, builtin_kind(kind), VIEW_ALL_NAMESPACES);
 
-    while (err == ERR_OK && check->why[0] == '\0' && (object = view_list_next(&list)) != NULL) {
-        err = check_object(check, object, on_read);
+    TRY(view_list_kind(&list, view, builtin_kind(kind), VIEW_ALL_NAMESPACES));
+    while (check->why[0] == '\0' && (object = view_list_next(&list)) != NULL) {
+        TRY(check_object(check, object, on_read));
     }
-    return err;
+    return ERR_OK;
 }
 
 static enum err find_conflict(struct check *check)
@@ -303,7 +301,6 @@ static enum err find_conflict(struct check *check)
     const struct writing_source *source = &check->admission->writing->source;
     struct object_key key = object_key_of("", "endpoints", "default", "kubernetes");
     const struct object *servers = view_get(source->view, &key);
-    enum err err;
 
     for (uint32_t i = 0;
          i < check->now.count && (source->external_ips.is_denied ||
@@ -315,12 +312,9 @@ static enum err find_conflict(struct check *check)
             return ERR_OK;
         }
     }
-    err = check_all(check, KIND_SERVICE_CIDR, check_service_cidr);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_all(check, KIND_NODE, check_node);
-    return err != ERR_OK || servers == NULL ? err : check_object(check, servers, check_servers);
+    TRY(check_all(check, KIND_SERVICE_CIDR, check_service_cidr));
+    TRY(check_all(check, KIND_NODE, check_node));
+    return servers == NULL ? ERR_OK : check_object(check, servers, check_servers);
 }
 
 enum err admission_external_ips_check(const struct admission *admission)
@@ -329,22 +323,15 @@ enum err admission_external_ips_check(const struct admission *admission)
     struct check check = {.admission = admission,
         .arena = writing->source.arena,
         .namespace = GET_TEXT(admission->object, Service.metadata.namespace)};
-    enum err err;
 
     if (GET_COUNT(admission->object, Service.spec.externalIPs) == 0) {
         return ERR_OK;
     }
-    err = read_exposure(admission->old, check.arena, &check.old);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_exposure(admission->object, check.arena, &check.now);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = find_conflict(&check);
-    if (err != ERR_OK || check.why[0] == '\0') {
-        return err;
+    TRY(read_exposure(admission->old, check.arena, &check.old));
+    TRY(read_exposure(admission->object, check.arena, &check.now));
+    TRY(find_conflict(&check));
+    if (check.why[0] == '\0') {
+        return ERR_OK;
     }
     return admission_forbid(admission, text_format(check.arena, "spec.externalIPs: %s", check.why));
 }

@@ -2,6 +2,7 @@
 #include "writer/admission/admission_level.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "state/level.h"
 #include "state/view_resource.h"
 
@@ -50,20 +51,20 @@ static enum err refuse(const struct admission *admission, unsigned level, struct
         level_version(level), path.size > 0 ? " for the field " : "", TEXT_OF(path));
     const struct object *object;
     struct view_list list;
-    enum err err = view_list_resource(&list, source->view, bytes_of_string(LEVEL_GROUP),
-        bytes_of_string(LEVEL_RESOURCE), VIEW_ALL_NAMESPACES);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(view_list_resource(&list, source->view, bytes_of_string(LEVEL_GROUP),
+        bytes_of_string(LEVEL_RESOURCE), VIEW_ALL_NAMESPACES));
+    while ((object = view_list_next(&list)) != NULL) {
         struct level_record record = level_of(object);
         struct object_key key;
 
-        err = object_key_decode(object_key_encoded(object), &key);
-        if (err == ERR_OK && record.level < level && !text_is(key.name, LEVEL_CLUSTER)) {
+        TRY(object_key_decode(object_key_encoded(object), &key));
+        if (record.level < level && !text_is(key.name, LEVEL_CLUSTER)) {
             why = text_format(source->arena, "%.*s; server %.*s runs %.*s", TEXT_OF(why),
                 TEXT_OF(key.name), TEXT_OF(record.version));
         }
     }
-    return err != ERR_OK ? err : admission_forbid(admission, why);
+    return admission_forbid(admission, why);
 }
 
 enum err admission_level_check(const struct admission *admission)

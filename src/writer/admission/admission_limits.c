@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/buffer.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/pod/pod_resources.h"
@@ -30,16 +31,15 @@ enum err admission_limits_read(
     enum err err = view_list_kind(&list, view, kind, namespace);
 
     *out_limits = doc_array();
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(err);
+    while ((object = view_list_next(&list)) != NULL) {
         struct doc doc;
 
-        err = object_doc_of(object, kind, 0, tree->arena, &doc);
-        if (err == ERR_OK) {
-            tree_append(tree, out_limits, doc);
-            err = tree->err;
-        }
+        TRY(object_doc_of(object, kind, 0, tree->arena, &doc));
+        tree_append(tree, out_limits, doc);
+        TRY(tree->err);
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Texts ------------------------------------------------------------------------------------- */

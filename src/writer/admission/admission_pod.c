@@ -2,6 +2,7 @@
 #include "writer/admission/admission_pod.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -427,25 +428,15 @@ enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admis
     struct doc *spec = tree_object_in(tree, pod, "spec");
     struct doc limits;
     struct bytes why;
-    enum err err;
 
     if (spec == NULL) {
         return tree->err;
     }
-    err = admission_limits_read(admission->view, admission->namespace, tree, &limits);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_limits_read(admission->view, admission->namespace, tree, &limits));
     admission_limits_fill(tree, &limits, pod);
-    err = fill_classes(tree, admission, pod, spec, out_failure);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(fill_classes(tree, admission, pod, spec, out_failure));
     if (!mirror_pod_is(pod) && !skips_accounts(admission->view)) {
-        err = fill_account(tree, admission, pod, spec, out_failure);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(fill_account(tree, admission, pod, spec, out_failure));
     }
     admission_pod_tolerate(tree, admission->view, spec);
     admission_plugins_pull_always(tree, admission->view, NULL, spec);
@@ -486,15 +477,10 @@ enum err admission_pod_check(struct tree *tree, const struct admission_pod *admi
 {
     struct doc limits;
     struct bytes why;
-    enum err err = admission_limits_read(admission->view, admission->namespace, tree, &limits);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_limits_read(admission->view, admission->namespace, tree, &limits));
     why = admission_limits_check_pod(tree, &limits, pod);
-    if (tree->err != ERR_OK) {
-        return tree->err;
-    }
+    TRY(tree->err);
     if (why.size > 0) {
         *out_failure = forbid(tree, pod, why);
         return ERR_FORBIDDEN;

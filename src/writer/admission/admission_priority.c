@@ -3,6 +3,7 @@
 
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/groups/scheduling/priority_class.h"
 #include "state/object_peek.h"
@@ -24,15 +25,9 @@ static enum err read_class(struct tree *tree, const struct object *object, bool 
         {"value", NULL}, {"globalDefault", NULL}, {"preemptionPolicy", NULL}, {NULL, NULL}};
     struct object_key key;
     struct doc class;
-    enum err err = object_key_decode(object_key_encoded(object), &key);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = pick_read(object_body(object), fields, tree->arena, &class);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_key_decode(object_key_encoded(object), &key));
+    TRY(pick_read(object_body(object), fields, tree->arena, &class));
     *out_is_default = GET_BOOL(&class, PriorityClass.globalDefault);
     *out_resolved = (struct resolved){.class = key.name,
         .priority = GET_INT(&class, PriorityClass.value),
@@ -48,9 +43,10 @@ static enum err find_default(
     struct view_list list;
     struct object *object;
     bool is_found = false;
-    enum err err = view_list_resource(
-        &list, view, bytes_of_string(group), bytes_of_string(resource), VIEW_ALL_NAMESPACES);
+    enum err err = ERR_OK;
 
+    TRY(view_list_resource(
+        &list, view, bytes_of_string(group), bytes_of_string(resource), VIEW_ALL_NAMESPACES));
     while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
         struct resolved resolved;
         bool is_default = false;
@@ -98,12 +94,8 @@ enum err admission_priority_fill(
 {
     struct bytes policy = GET_TEXT(spec, PodSpec.preemptionPolicy);
     struct resolved resolved;
-    enum err err =
-        resolve_class(tree, view, GET_TEXT(spec, PodSpec.priorityClassName), &resolved, out_why);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(resolve_class(tree, view, GET_TEXT(spec, PodSpec.priorityClassName), &resolved, out_why));
     if (HAS(spec, PodSpec.priority) && GET_INT(spec, PodSpec.priority) != resolved.priority) {
         *out_why = text_format(tree->arena,
             "the integer value of priority (%lld) must not be provided in pod spec; priority "
@@ -128,14 +120,13 @@ enum err admission_priority_check(
     struct tree *tree, const struct view *view, const struct doc *class, struct bytes *out_why)
 {
     struct resolved other = {0};
-    enum err err = ERR_OK;
 
     if (GET_BOOL(class, PriorityClass.globalDefault)) {
-        err = find_default(tree, view, &other);
+        TRY(find_default(tree, view, &other));
     }
-    if (err != ERR_OK || other.class.size == 0 ||
+    if (other.class.size == 0 ||
         bytes_are_equal(other.class, GET_TEXT(class, PriorityClass.metadata.name))) {
-        return err;
+        return ERR_OK;
     }
     *out_why = text_format(tree->arena,
         "PriorityClass %.*s is already marked as default. Only one default can exist",

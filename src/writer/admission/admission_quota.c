@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/quota/quota.h"
@@ -50,12 +51,8 @@ enum err admission_quota_read(const struct object *object, struct tree *tree,
     struct admission_quota_item quota = {.before = object};
     const struct doc *hard, *used;
     uint32_t count, *order;
-    enum err err =
-        object_doc_of(object, builtin_kind(KIND_RESOURCE_QUOTA), 0, tree->arena, &quota.doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, builtin_kind(KIND_RESOURCE_QUOTA), 0, tree->arena, &quota.doc));
     hard = GET(&quota.doc, ResourceQuota.spec.hard);
     used = GET(&quota.doc, ResourceQuota.status.used);
     count = tree_count(hard);
@@ -158,11 +155,9 @@ static enum err count_kind(const struct view *view, struct tree *tree, int64_t n
     struct bytes namespace = GET_TEXT(&quota->doc, ResourceQuota.metadata.namespace);
     struct view_list list;
     struct object *object;
-    enum err err = view_list_kind(&list, view, kind, namespace);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(view_list_kind(&list, view, kind, namespace));
     if (is_plain(kind, quota)) {
         add_count(quota, kind, list.left);
         return ERR_OK;
@@ -207,12 +202,13 @@ enum err admission_quota_count(const struct view *view, struct tree *tree, int64
         }
     }
     registry_walk_init(&walk, view, bytes_of(NULL, 0));
-    while (err == ERR_OK && (entry = registry_walk_next(&walk)) != NULL) {
+    TRY(err);
+    while ((entry = registry_walk_next(&walk)) != NULL) {
         if (entry->storage->is_namespaced && is_for(quota, entry->storage)) {
-            err = count_kind(view, tree, now_s, entry->storage, quota, out_end);
+            TRY(count_kind(view, tree, now_s, entry->storage, quota, out_end));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 static struct doc show(struct tree *tree, const struct quantity *amount)
@@ -284,11 +280,12 @@ static enum err read_page(
     struct admission_quota_page *page = arena_alloc(writing->source.arena, sizeof *page);
     struct view_list list;
     struct object *object;
-    enum err err = page == NULL ? ERR_NO_MEMORY : find_quotas(view, namespace, &list);
+    enum err err = ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
+    if (page == NULL) {
+        return ERR_NO_MEMORY;
     }
+    TRY(find_quotas(view, namespace, &list));
     *page = (struct admission_quota_page){
         .next = writing->admission_quota.pages, .namespace = namespace};
     if (list.left > 0 && !is_ending(view, namespace)) {
@@ -322,7 +319,8 @@ static enum err refuse(struct writing *writing, const struct schema_kind *kind,
 {
     writing->failure =
         failure_forbidden(writing->source.arena, kind, GET_TEXT(object, Object.metadata.name), why);
-    return writing->tree.err != ERR_OK ? writing->tree.err : ERR_FORBIDDEN;
+    TRY(writing->tree.err);
+    return ERR_FORBIDDEN;
 }
 
 /* Reject containers that omit a request or limit which the quota tracks, as they would count as
@@ -416,7 +414,6 @@ static enum err charge_quota(struct writing *writing, struct admission_quota_ite
     struct arena_mark mark = arena_mark(writing->source.arena);
     struct admission_quota_line *before =
         arena_alloc_array(writing->source.arena, quota->lines_count, sizeof *before);
-    enum err err = ERR_OK;
 
     if (before == NULL) {
         return ERR_NO_MEMORY;
@@ -428,22 +425,16 @@ static enum err charge_quota(struct writing *writing, struct admission_quota_ite
     add_usage(quota, kind, now, time_for(writing->source.view, kind, now, now_s), 1);
     if (is_asked && old == NULL && kind->builtin == KIND_POD &&
         quota_selects(GET(&quota->doc, ResourceQuota.spec), kind, now)) {
-        err = check_specified(writing, kind, quota, now);
+        TRY(check_specified(writing, kind, quota, now));
     }
-    if (err == ERR_OK && is_asked) {
-        err = check_left(writing, kind, quota, before, now);
-    }
-    if (err != ERR_OK) {
-        return err;
+    if (is_asked) {
+        TRY(check_left(writing, kind, quota, before, now));
     }
     if (!is_changed(quota, before) || quota->place != 0) {
         arena_release(writing->source.arena, mark);
         return ERR_OK;
     }
-    err = writing_put(writing, builtin_kind(KIND_RESOURCE_QUOTA), quota->before, NULL, &quota->doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(writing_put(writing, builtin_kind(KIND_RESOURCE_QUOTA), quota->before, NULL, &quota->doc));
     quota->place = writing->count;
     return ERR_OK;
 }
@@ -453,18 +444,18 @@ enum err admission_quota_charge(struct writing *writing, const struct schema_kin
 {
     const struct doc *metadata = GET(now != NULL ? now : old, Object.metadata);
     struct admission_quota_page *page = NULL;
-    enum err err = !kind->is_namespaced
-                       ? ERR_OK
-                       : find_page(writing, GET_TEXT(metadata, ObjectMeta.namespace), &page);
 
-    for (uint32_t i = 0; page != NULL && i < page->count && err == ERR_OK; i++) {
+    if (kind->is_namespaced) {
+        TRY(find_page(writing, GET_TEXT(metadata, ObjectMeta.namespace), &page));
+    }
+    for (uint32_t i = 0; page != NULL && i < page->count; i++) {
         struct admission_quota_item *quota = &page->quotas[i];
 
         if (!quota->is_gone && is_for(quota, kind)) {
-            err = charge_quota(writing, quota, kind, old, now, is_asked);
+            TRY(charge_quota(writing, quota, kind, old, now, is_asked));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Remove the operation, and adjust the positions of the quota operations after it. */
@@ -564,25 +555,23 @@ static enum err write_usage(struct writing *writing, const struct admission_quot
         return write_charge(writing, quota);
     }
     doc = admission_quota_doc(&writing->tree, quota);
-    return writing->tree.err != ERR_OK
-               ? writing->tree.err
-               : writing_put_again(writing, quota->place - 1, builtin_kind(KIND_RESOURCE_QUOTA),
-                     quota->before, &doc);
+    TRY(writing->tree.err);
+    return writing_put_again(
+        writing, quota->place - 1, builtin_kind(KIND_RESOURCE_QUOTA), quota->before, &doc);
 }
 
 enum err admission_quota_close(struct writing *writing)
 {
-    enum err err = writing->tree.err;
-
+    TRY(writing->tree.err);
     for (struct admission_quota_page *page = writing->admission_quota.pages; page != NULL;
          page = page->next) {
-        for (uint32_t i = 0; i < page->count && err == ERR_OK; i++) {
+        for (uint32_t i = 0; i < page->count; i++) {
             const struct admission_quota_item *quota = &page->quotas[i];
 
             if (quota->place != 0) {
-                err = write_usage(writing, quota);
+                TRY(write_usage(writing, quota));
             }
         }
     }
-    return err;
+    return ERR_OK;
 }

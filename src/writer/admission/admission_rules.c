@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/groups/batch/job_identity.h"
@@ -102,11 +103,8 @@ static enum err fill_pod(const struct admission *admission)
     struct admission_pod pod = {.view = planned != NULL ? planned : writing->source.view,
         .namespace = GET_TEXT(admission->object, Object.metadata.namespace),
         .suffix = admission->suffix};
-    enum err err = check_containers(admission);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_containers(admission));
     return admission_pod_fill(&writing->tree, &pod, admission->object, &writing->failure);
 }
 
@@ -162,19 +160,10 @@ static enum err check_new_pod(const struct admission *admission)
     struct admission_pod pod = {.view = planned != NULL ? planned : writing->source.view,
         .namespace = GET_TEXT(admission->object, Object.metadata.namespace),
         .user = writing->source.caller.user};
-    enum err err = check_containers(admission);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_mirror_pod(admission);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = check_plugins(admission, &pod);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_containers(admission));
+    TRY(check_mirror_pod(admission));
+    TRY(check_plugins(admission, &pod));
     return admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure);
 }
 
@@ -185,28 +174,22 @@ static enum err check_pod(const struct admission *admission)
     struct admission_pod pod = {.view = writing->source.view,
         .namespace = GET_TEXT(admission->object, Object.metadata.namespace),
         .user = writing->source.caller.user};
-    enum err err = check_containers(admission);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_containers(admission));
     if (is_same(admission, FIELD(Pod.spec.containers)) &&
         is_same(admission, FIELD(Pod.spec.initContainers)) &&
         is_same(admission, FIELD(Pod.spec.resources)) &&
         is_same(admission, FIELD(Pod.spec.ephemeralContainers))) {
         return ERR_OK;
     }
-    err = check_plugins(admission, &pod);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(check_plugins(admission, &pod));
     if (pod_size_specs_are_equal(GET(admission->old, Pod.spec), GET(admission->object, Pod.spec))) {
         return admission_pod_check_security(
             &writing->tree, &pod, admission->object, &writing->failure);
     }
     /* A resize must also satisfy the LimitRanges. */
-    err = admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure);
-    return err == ERR_OK ? resize_admission_check(admission) : err;
+    TRY(admission_pod_check(&writing->tree, &pod, admission->object, &writing->failure));
+    return resize_admission_check(admission);
 }
 
 /* Check a claim against the LimitRanges of its namespace. */
@@ -215,15 +198,11 @@ static enum err check_claim(const struct admission *admission)
     struct writing *writing = admission->writing;
     struct bytes namespace = GET_TEXT(admission->object, Object.metadata.namespace), why;
     struct doc limits;
-    enum err err;
 
     if (admission->old != NULL && is_same(admission, FIELD(Object.spec))) {
         return writing->tree.err;
     }
-    err = admission_limits_read(writing->source.view, namespace, &writing->tree, &limits);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_limits_read(writing->source.view, namespace, &writing->tree, &limits));
     why = admission_limits_check_claim(&writing->tree, &limits, admission->object);
     return why.size > 0 ? admission_forbid(admission, why) : writing->tree.err;
 }
@@ -233,12 +212,9 @@ static enum err check_claim_change(const struct admission *admission)
 {
     struct writing *writing = admission->writing;
     const char *refusal;
-    enum err err = admission_volume_check_expansion(
-        writing->source.view, admission->old, admission->object, writing->source.arena, &refusal);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_volume_check_expansion(
+        writing->source.view, admission->old, admission->object, writing->source.arena, &refusal));
     if (refusal != NULL) {
         writing->failure = failure_forbidden(writing->source.arena, admission->kind,
             GET_TEXT(admission->object, Object.metadata.name), bytes_of_string(refusal));
@@ -330,10 +306,7 @@ static enum err admit_service(const struct admission *admission)
     if (admission->old != NULL && is_same(admission, FIELD(Object.spec))) {
         return ERR_OK;
     }
-    err = admission_external_ips_check(admission);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_external_ips_check(admission));
     writing->source.on_chance_wanted(writing->source.data, alloc.seed, sizeof alloc.seed);
     err = service_alloc_make(
         &alloc, &writing->tree, admission->object, &writing->issues, admission->object);
@@ -342,10 +315,11 @@ static enum err admit_service(const struct admission *admission)
             "Internal error occurred: failed to allocate a %s: range is full", alloc.exhausted);
         return ERR_FORBIDDEN;
     }
-    for (uint32_t i = 0; i < alloc.count && err == ERR_OK; i++) {
-        err = writing_add(writing, &alloc.operations[i]);
+    TRY(err);
+    for (uint32_t i = 0; i < alloc.count; i++) {
+        TRY(writing_add(writing, &alloc.operations[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- The table --------------------------------------------------------------------------------- */
@@ -441,15 +415,11 @@ enum err admission_rules_fill(struct admission *admission)
 enum err admission_rules_apply(const struct admission *admission)
 {
     const struct rule *rule = rule_of(admission->kind);
-    enum err err;
 
     if (admission->kind->custom != NULL) {
         return custom_writing_admit(admission);
     }
-    err = admission_level_check(admission);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_level_check(admission));
     if (rule == NULL || (admission->old != NULL ? rule->change : rule->create) == NULL) {
         return ERR_OK;
     }

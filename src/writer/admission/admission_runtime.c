@@ -2,6 +2,7 @@
 #include "writer/admission/admission_runtime.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/quantity.h"
@@ -100,7 +101,6 @@ enum err admission_runtime_fill(
                                            : view_get_named(view, "node.k8s.io", "runtimeclasses",
                                                  VIEW_NO_NAMESPACE, name);
     struct doc class = doc_object();
-    enum err err;
 
     if (name.size > 0 && object == NULL) {
         return forbid(tree,
@@ -109,14 +109,8 @@ enum err admission_runtime_fill(
     if (object != NULL && tree->err == ERR_OK) {
         tree->err = object_doc_of(object, builtin_kind(KIND_RUNTIME_CLASS), 0, tree->arena, &class);
     }
-    err = fill_overhead(tree, spec, GET(&class, RuntimeClass.overhead.podFixed), out_why);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = fill_selector(tree, spec, GET(&class, RuntimeClass.scheduling.nodeSelector), out_why);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(fill_overhead(tree, spec, GET(&class, RuntimeClass.overhead.podFixed), out_why));
+    TRY(fill_selector(tree, spec, GET(&class, RuntimeClass.scheduling.nodeSelector), out_why));
     fill_tolerations(tree, spec, GET(&class, RuntimeClass.scheduling.tolerations));
     return tree->err;
 }

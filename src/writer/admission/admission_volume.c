@@ -2,6 +2,7 @@
 #include "writer/admission/admission_volume.h"
 
 #include "base/pick.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/quantity.h"
@@ -39,16 +40,15 @@ enum err admission_volume_claim(const struct admission *admission)
     struct tree *tree = &writing->tree;
     struct doc *spec = tree_object_in(tree, admission->object, "spec");
     struct bytes class;
-    enum err err = ERR_OK;
 
     add_finalizer(tree, admission->object, ADMISSION_VOLUME_CLAIM_FINALIZER);
     if (spec != NULL && claim_source_class(admission->object) == NULL) {
-        err = admission_volume_default_class(writing->source.view, tree->arena, &class);
-        if (err == ERR_OK && class.size > 0) {
+        TRY(admission_volume_default_class(writing->source.view, tree->arena, &class));
+        if (class.size > 0) {
             SET_FIELD(tree, spec, PersistentVolumeClaimSpec.storageClassName, doc_string(class));
         }
     }
-    return err == ERR_OK ? tree->err : err;
+    return tree->err;
 }
 
 static bool is_grown(const struct doc *old, const struct doc *claim)
@@ -68,7 +68,6 @@ enum err admission_volume_check_expansion(const struct view *view, const struct 
     const struct doc *name = claim_source_class(claim);
     const struct object *class = NULL;
     struct doc doc = doc_null();
-    enum err err = ERR_OK;
 
     *out_refusal = NULL;
     if (!is_grown(old, claim)) {
@@ -83,13 +82,13 @@ enum err admission_volume_check_expansion(const struct view *view, const struct 
             view, "storage.k8s.io", "storageclasses", VIEW_NO_NAMESPACE, doc_bytes(name));
     }
     if (class != NULL) {
-        err = pick_read(object_body(class), wanted, arena, &doc);
+        TRY(pick_read(object_body(class), wanted, arena, &doc));
     }
-    if (err == ERR_OK && !GET_BOOL(&doc, StorageClass.allowVolumeExpansion)) {
+    if (!GET_BOOL(&doc, StorageClass.allowVolumeExpansion)) {
         *out_refusal = "only dynamically provisioned pvc can be resized and the storageclass that "
                        "provisions the pvc must support resize";
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Volumes ----------------------------------------------------------------------------------- */
@@ -109,8 +108,8 @@ enum err admission_volume(const struct admission *admission)
 {
     add_finalizer(&admission->writing->tree, admission->object, ADMISSION_VOLUME_FINALIZER);
     set_transition_time(admission);
-    return admission->writing->tree.err != ERR_OK ? admission->writing->tree.err
-                                                  : trash_retention_admit(admission);
+    TRY(admission->writing->tree.err);
+    return trash_retention_admit(admission);
 }
 
 enum err admission_volume_change(const struct admission *admission)
@@ -125,8 +124,8 @@ enum err admission_volume_change(const struct admission *admission)
             PersistentVolumeStatus.lastPhaseTransitionTime,
             *GET(admission->old, PersistentVolume.status.lastPhaseTransitionTime));
     }
-    return admission->writing->tree.err != ERR_OK ? admission->writing->tree.err
-                                                  : trash_retention_admit(admission);
+    TRY(admission->writing->tree.err);
+    return trash_retention_admit(admission);
 }
 
 enum err admission_volume_class(const struct admission *admission)

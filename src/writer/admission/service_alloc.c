@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/sha256.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -41,7 +42,9 @@ static uint8_t *make_uid(struct allocation *allocation, const struct object_key 
 static struct operation *add_operation(struct allocation *allocation)
 {
     if (allocation->err != ERR_OK || allocation->grant->count == allocation->room) {
-        allocation->err = allocation->err == ERR_OK ? ERR_TOO_BIG : allocation->err;
+        if (allocation->err == ERR_OK) {
+            allocation->err = ERR_TOO_BIG;
+        }
         return NULL;
     }
     CHECK(allocation->grant->count < allocation->room);
@@ -346,11 +349,9 @@ enum err service_alloc_make(struct service_alloc *grant, struct tree *tree,
         SET_FIELD(tree, &copy, ServiceStatus.loadBalancer, doc_object());
         SET_FIELD(tree, &made, Service.status, copy);
     }
-    if (allocation.err != ERR_OK || tree->err != ERR_OK || issues->err != ERR_OK) {
-        return allocation.err != ERR_OK ? allocation.err
-               : tree->err != ERR_OK    ? tree->err
-                                        : issues->err;
-    }
+    TRY(allocation.err);
+    TRY(tree->err);
+    TRY(issues->err);
     *out_service = made;
     return issues->count > 0 ? ERR_INVALID : ERR_OK;
 }

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/ip.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/validation/validate.h"
@@ -88,22 +89,21 @@ static uint32_t count_pending(const struct service_alloc *grant)
 static enum err add_pending(const struct allocation *allocation, struct ranges *ranges)
 {
     const struct service_alloc *grant = allocation->grant;
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < grant->made_count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < grant->made_count; i++) {
         const struct operation *made = &grant->made[i];
         struct doc doc;
 
         if (!writes_range(made)) {
             continue;
         }
-        err = doc_msgpack_decode(made->payload, allocation->tree->arena, &doc, NULL);
-        if (err == ERR_OK && GET_COUNT(&doc, ServiceCIDR.spec.cidrs) <= 2) {
+        TRY(doc_msgpack_decode(made->payload, allocation->tree->arena, &doc, NULL));
+        if (GET_COUNT(&doc, ServiceCIDR.spec.cidrs) <= 2) {
             add_networks(ranges, GET(&doc, ServiceCIDR.spec.cidrs),
                 tree_is_word(made->key.name, "kubernetes"));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Read the ranges of all ServiceCIDRs that are not being deleted. */
@@ -113,26 +113,25 @@ static enum err read_ranges(const struct allocation *allocation, struct ranges *
     uint32_t pending = count_pending(allocation->grant);
     struct view_list list;
     const struct object *object;
-    enum err err = view_list_resource(&list, allocation->grant->view, bytes_of_string(GROUP),
-        bytes_of_string("servicecidrs"), VIEW_ALL_NAMESPACES);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(view_list_resource(&list, allocation->grant->view, bytes_of_string(GROUP),
+        bytes_of_string("servicecidrs"), VIEW_ALL_NAMESPACES));
     *out_ranges = (struct ranges){.items = arena_alloc_array(arena, 2 * (list.left + pending) + 1,
                                       sizeof(struct ip_network))};
-    err = out_ranges->items == NULL ? ERR_NO_MEMORY : ERR_OK;
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    if (out_ranges->items == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
         struct doc doc;
 
-        err = object_doc_of(object, builtin_kind(KIND_SERVICE_CIDR), 0, arena, &doc);
-        if (err == ERR_OK && !HAS(&doc, ServiceCIDR.metadata.deletionTimestamp) &&
+        TRY(object_doc_of(object, builtin_kind(KIND_SERVICE_CIDR), 0, arena, &doc));
+        if (!HAS(&doc, ServiceCIDR.metadata.deletionTimestamp) &&
             GET_COUNT(&doc, ServiceCIDR.spec.cidrs) <= 2) {
             add_networks(out_ranges, GET(&doc, ServiceCIDR.spec.cidrs),
                 TEXT_IS(&doc, ServiceCIDR.metadata.name, "kubernetes"));
         }
     }
-    return err == ERR_OK && pending > 0 ? add_pending(allocation, out_ranges) : err;
+    return pending > 0 ? add_pending(allocation, out_ranges) : ERR_OK;
 }
 
 /* -- One address ------------------------------------------------------------------------------- */
@@ -221,11 +220,9 @@ enum err service_alloc_is_address_taken(const struct view *view, const struct do
 
     for (size_t i = 0; is_stale && i < sizeof keys / sizeof keys[0]; i++) {
         const struct object *object = view_get(view, &keys[i]);
-        enum err err =
-            object == NULL ? ERR_OK : service_alloc_is_stale(view, object, arena, &is_stale);
 
-        if (err != ERR_OK) {
-            return err;
+        if (object != NULL) {
+            TRY(service_alloc_is_stale(view, object, arena, &is_stale));
         }
     }
     *out_is_taken = !is_stale && !has_address(own, address);

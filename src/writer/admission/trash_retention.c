@@ -2,6 +2,7 @@
 #include "writer/admission/trash_retention.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/level.h"
@@ -36,12 +37,9 @@ enum err trash_retention_of(
         const struct object *class =
             view_get_named(view, "storage.k8s.io", "storageclasses", VIEW_NO_NAMESPACE, name);
         struct doc doc = doc_null();
-        enum err err = class == NULL
-                           ? ERR_OK
-                           : object_doc_of(class, builtin_kind(KIND_STORAGE_CLASS), 0, arena, &doc);
 
-        if (err != ERR_OK) {
-            return err;
+        if (class != NULL) {
+            TRY(object_doc_of(class, builtin_kind(KIND_STORAGE_CLASS), 0, arena, &doc));
         }
         /* The same mistake may have deleted the class and the claim. */
         setting = class == NULL ? &fallback : setting_of(&doc);

@@ -3,6 +3,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "state/level.h"
 #include "state/quota/quota_charge.h"
 #include "state/state.h"
@@ -53,19 +54,12 @@ static enum err carry_guards(struct command_batch *batch, struct bytes body)
 {
     struct command_reader reader;
     struct operation operation;
-    enum err err;
 
     command_reader_init(&reader, body);
     while (command_reader_next(&reader, &operation)) {
     }
-    err = command_reader_end(&reader);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = guard_test(reader.guards, carry_guard, batch);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(command_reader_end(&reader));
+    TRY(guard_test(reader.guards, carry_guard, batch));
     return batch->writing->tree.err;
 }
 
@@ -87,14 +81,9 @@ enum err command_batch_add(struct command_batch *batch, struct bytes body)
     struct state_entry entry = {
         .index = stat.index + 1, .first_revision = stat.revision + 1, .body = body};
     uint32_t failed;
-    enum err err = command_operation_count(body, &entry.operations);
 
-    if (err == ERR_OK) {
-        err = state_apply(batch->state, &entry, &changes, &failed);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(command_operation_count(body, &entry.operations));
+    TRY(state_apply(batch->state, &entry, &changes, &failed));
     for (uint32_t i = 0; i < changes.count; i++) {
         note_change(batch, &changes.items[i]);
     }
@@ -132,7 +121,6 @@ static enum err merge_object(struct command_batch *batch, struct bytes key)
     struct operation operation = {.kind = after != NULL ? OPERATION_PUT : OPERATION_DELETE,
         .is_expecting = true,
         .expected_revision = revision_of(before)};
-    enum err err;
 
     if (before == NULL && after == NULL) {
         return ERR_OK;
@@ -145,23 +133,23 @@ static enum err merge_object(struct command_batch *batch, struct bytes key)
     if (object_key_decode(key, &operation.key) != ERR_OK) {
         return ERR_CORRUPT;
     }
-    err = make_charge(batch->writing, before, after, &operation);
-    return err == ERR_OK ? writing_add(batch->writing, &operation) : err;
+    TRY(make_charge(batch->writing, before, after, &operation));
+    return writing_add(batch->writing, &operation);
 }
 
 enum err command_batch_merge(struct command_batch *batch)
 {
     const struct object_key epoch = guard_admission_epoch();
     struct object_key_bytes encoded;
-    enum err err = object_key_encode(&epoch, &encoded);
 
-    for (uint32_t i = 0; err == ERR_OK && i < batch->touched.count; i++) {
+    TRY(object_key_encode(&epoch, &encoded));
+    for (uint32_t i = 0; i < batch->touched.count; i++) {
         struct bytes key = change_key(&batch->touched.items[i]);
 
         /* writing_encode() rewrites the epoch itself. */
         if (!bytes_are_equal(key, object_key_bytes_of(&encoded))) {
-            err = merge_object(batch, key);
+            TRY(merge_object(batch, key));
         }
     }
-    return err;
+    return ERR_OK;
 }

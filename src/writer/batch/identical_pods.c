@@ -5,6 +5,7 @@
 #include "base/pack.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -192,7 +193,6 @@ static enum err copy_creation(
     uint8_t *uid = arena_alloc(writing->source.arena, UUID_SIZE);
     uint8_t *payload = arena_copy(writing->source.arena, model);
     struct doc *metadata = tree_member(&pods->admitted, "metadata");
-    enum err err;
 
     if (uid == NULL || payload == NULL) {
         return ERR_NO_MEMORY;
@@ -211,14 +211,8 @@ static enum err copy_creation(
     operation.uid = uid;
     operation.payload = bytes_of(payload, model.size);
     SET_FIELD(&writing->tree, metadata, ObjectMeta.name, doc_string(name));
-    err = admission_rules_check(&admission);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = writing_add(writing, &operation);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_rules_check(&admission));
+    TRY(writing_add(writing, &operation));
     pods->copies++;
     return admission_quota_charge(writing, admission.kind, NULL, &pods->admitted, true);
 }
@@ -229,20 +223,13 @@ enum err identical_pods_create(
     const struct schema_kind *kind = builtin_kind(KIND_POD);
     bool is_sibling = pods->given != NULL && are_siblings(pods->given, pod);
     uint32_t first = writing->count;
-    enum err err;
 
     if (is_sibling && pods->can_copy && may_copy(pods, writing->source.view)) {
         return copy_creation(pods, writing, GET_TEXT(pod, Pod.metadata.name));
     }
     pods->given = NULL;
-    err = schema_decode(kind->object, pod, writing->source.arena, &pods->admitted, NULL, NULL);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = writing_create(writing, kind, &pods->admitted);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(schema_decode(kind->object, pod, writing->source.arena, &pods->admitted, NULL, NULL));
+    TRY(writing_create(writing, kind, &pods->admitted));
     pods->can_copy = is_sibling && writing->count == first + 1 &&
                      differ_in_suffixes(pods->creation.payload, writing->operations[first].payload);
     pods->creation = writing->operations[first];
@@ -313,22 +300,17 @@ static enum err write_binding(struct writing *writing, const struct object *pod,
     struct doc old, bound, spec, decoded;
     const struct writing_change change = {
         .kind = builtin_kind(KIND_POD), .before = pod, .old = &old, .is_whole = true};
-    enum err err = object_doc_of(pod, change.kind, 0, arena, &old);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(pod, change.kind, 0, arena, &old));
     bound = tree_shallow(tree, &old);
     spec = tree_shallow(tree, GET(&old, Pod.spec));
     pod_condition_set(tree, &bound, &condition);
     SET_FIELD(tree, &spec, PodSpec.nodeName, doc_string(node));
     SET_FIELD(tree, &bound, Pod.spec, spec);
-    if (tree->err != ERR_OK) {
-        return tree->err;
-    }
+    TRY(tree->err);
     (void)doc_object_remove(tree_member(&bound, "status"), bytes_of_string("nominatedNodeName"));
-    err = schema_decode(change.kind->object, &bound, arena, &decoded, NULL, NULL);
-    return err == ERR_OK ? writing_change(writing, &change, &decoded) : err;
+    TRY(schema_decode(change.kind->object, &bound, arena, &decoded, NULL, NULL));
+    return writing_change(writing, &change, &decoded);
 }
 
 enum err identical_pods_bind(struct identical_pods *pods, struct writing *writing,
@@ -348,10 +330,10 @@ enum err identical_pods_bind(struct identical_pods *pods, struct writing *writin
         return err;
     }
     pods->bound = NULL;
-    err = write_binding(writing, pod, node);
-    if (err == ERR_OK && writing->count == first + 1) {
+    TRY(write_binding(writing, pod, node));
+    if (writing->count == first + 1) {
         pods->status_edit = status_edit_of(&writing->operations[first]);
         pods->bound = pods->status_edit.size > 0 ? pod : NULL;
     }
-    return err;
+    return ERR_OK;
 }

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/text_match.h"
+#include "base/try.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "state/object_custom.h"
@@ -91,11 +92,10 @@ static enum err find_rivals(const struct admission *admission, struct buffer *ou
     struct bytes list_kind = GET_TEXT(names, CustomResourceDefinitionNames.listKind);
     const struct registry_entry *entry;
     struct registry_walk walk;
-    enum err err = ERR_OK;
 
     registry_walk_init(
         &walk, admission->writing->source.view, GET_TEXT(spec, CustomResourceDefinitionSpec.group));
-    while (err == ERR_OK && (entry = registry_walk_next(&walk)) != NULL) {
+    while ((entry = registry_walk_next(&walk)) != NULL) {
         const struct schema_kind *other = entry->storage;
         bool is_rival = uses_resource_name(other, plural) || uses_resource_name(other, singular) ||
                         uses_kind_name(other, kind) || uses_kind_name(other, list_kind);
@@ -104,10 +104,10 @@ static enum err find_rivals(const struct admission *admission, struct buffer *ou
             is_rival = is_rival || uses_resource_name(other, doc_bytes(name));
         }
         if (is_rival && !text_is(plural, other->plural)) {
-            err = buffer_append(out_rivals, &other, sizeof(const struct schema_kind *));
+            TRY(buffer_append(out_rivals, &other, sizeof(const struct schema_kind *)));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Whether a CRD in `rivals` uses `name` as a kind name (`is_kind`) or as a resource name. */

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -30,13 +31,12 @@ enum err custom_writing_guard(struct writing *writing, const struct schema_kind 
     const struct object *definition = registry_definition(
         writing->source.view, bytes_of_string(kind->group), bytes_of_string(kind->plural));
     struct object_key key;
-    enum err err;
 
     if (definition == NULL) {
         return ERR_OK;
     }
-    err = object_key_decode(object_key_encoded(definition), &key);
-    return err == ERR_OK ? writing_guard(writing, &key, object_revision(definition)) : err;
+    TRY(object_key_decode(object_key_encoded(definition), &key));
+    return writing_guard(writing, &key, object_revision(definition));
 }
 
 enum err custom_writing_admit(const struct admission *admission)
@@ -71,20 +71,20 @@ static enum err drop_objects(struct writing *writing, const struct doc *spec)
 {
     const struct object *object;
     struct view_list list;
-    enum err err = view_list_resource(&list, writing->source.view,
-        GET_TEXT(spec, CustomResourceDefinitionSpec.group),
-        GET_TEXT(spec, CustomResourceDefinitionSpec.names.plural), VIEW_ALL_NAMESPACES);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(view_list_resource(&list, writing->source.view,
+        GET_TEXT(spec, CustomResourceDefinitionSpec.group),
+        GET_TEXT(spec, CustomResourceDefinitionSpec.names.plural), VIEW_ALL_NAMESPACES));
+    while ((object = view_list_next(&list)) != NULL) {
         struct operation operation = {.kind = OPERATION_DELETE,
             .uid = object_uid(object),
             .is_expecting = true,
             .expected_revision = object_revision(object)};
 
-        err = object_key_decode(object_key_encoded(object), &operation.key);
-        err = err == ERR_OK ? writing_add(writing, &operation) : err;
+        TRY(object_key_decode(object_key_encoded(object), &operation.key));
+        TRY(writing_add(writing, &operation));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Build the tombstone of a deleted CRD: its names and versions, without schemas. */
@@ -133,12 +133,8 @@ static enum err put_tombstone(
     before = view_get(writing->source.view, &operation.key);
     operation.uid = object_uid(before != NULL ? before : definition);
     operation.expected_revision = before != NULL ? object_revision(before) : 0;
-    if (err == ERR_OK) {
-        err = doc_msgpack_encode(&tombstone, DOC_WALK_AS_IS, &body);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(doc_msgpack_encode(&tombstone, DOC_WALK_AS_IS, &body));
     operation.payload = bytes_of(arena_copy(writing->source.arena, buffer_bytes(&body)), body.size);
     return operation.payload.base == NULL ? ERR_NO_MEMORY : writing_add(writing, &operation);
 }
@@ -147,13 +143,12 @@ enum err custom_writing_drop_definition(
     struct writing *writing, const struct object *definition, const struct doc *doc)
 {
     const struct doc *spec = GET(doc, CustomResourceDefinition.spec);
-    enum err err;
 
     if (registry_definition(writing->source.view,
             GET_TEXT(spec, CustomResourceDefinitionSpec.group),
             GET_TEXT(spec, CustomResourceDefinitionSpec.names.plural)) != definition) {
         return ERR_OK; /* The CRD was never established, so it has no objects. */
     }
-    err = drop_objects(writing, spec);
-    return err == ERR_OK ? put_tombstone(writing, definition, doc) : err;
+    TRY(drop_objects(writing, spec));
+    return put_tombstone(writing, definition, doc);
 }

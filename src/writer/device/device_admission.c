@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/device/device_limits.h"
 #include "schema/field/field.h"
@@ -241,7 +242,6 @@ static enum err advance_epoch(struct writing *writing, const struct doc *result)
         .payload = bytes_of(empty_map, sizeof empty_map)};
     const struct object *epoch;
     uint64_t hash = 0;
-    enum err err;
 
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         struct bytes part = tree_text(result, parts[i]);
@@ -260,26 +260,25 @@ static enum err advance_epoch(struct writing *writing, const struct doc *result)
         }
     }
     epoch = view_get(writing->source.view, &rewrite.key);
-    err = writing_guard(writing, &rewrite.key, epoch == NULL ? 0 : object_revision(epoch));
-    return err == ERR_OK ? writing_add(writing, &rewrite) : err;
+    TRY(writing_guard(writing, &rewrite.key, epoch == NULL ? 0 : object_revision(epoch)));
+    return writing_add(writing, &rewrite);
 }
 
 enum err device_admission_allocate(const struct admission *admission)
 {
     const struct doc *results =
         GET(admission->object, ResourceResourceClaim.status.allocation.devices.results);
-    enum err err;
 
     if (tree_count(results) == 0 || HAS(admission->old, ResourceResourceClaim.status.allocation)) {
         return ERR_OK;
     }
-    err = check_free(admission, results);
-    for (uint32_t i = 0; i < results->count && err == ERR_OK; i++) {
+    TRY(check_free(admission, results));
+    for (uint32_t i = 0; i < results->count; i++) {
         if (!GET_BOOL(&results->elements[i], DeviceRequestAllocationResult.adminAccess)) {
-            err = advance_epoch(admission->writing, &results->elements[i]);
+            TRY(advance_epoch(admission->writing, &results->elements[i]));
         } else if (!allows_admin_access(admission)) {
-            err = admission_forbid(admission, bytes_of_string(ADMIN_ACCESS_DETAIL));
+            TRY(admission_forbid(admission, bytes_of_string(ADMIN_ACCESS_DETAIL)));
         }
     }
-    return err;
+    return ERR_OK;
 }

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "cel/cel.h"
 #include "schema/device/device_limits.h"
 #include "schema/field/field.h"
@@ -222,11 +223,8 @@ enum err device_selector_match(const struct device_selector *selector, struct by
     struct cel_evaluation evaluation = {
         .host = &host, .arena = &arena, .meter = meter, .cost_max = CEL_COST_MAX};
     struct cel_value result;
-    enum err err = cel_evaluate(selector->program, &evaluation, &result, error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(cel_evaluate(selector->program, &evaluation, &result, error));
     if (result.kind != CEL_BOOL) {
         return error_set(
             error, ERR_INVALID, "the result is of type %s, not bool", cel_kind_name(result.kind));

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
@@ -253,30 +254,21 @@ static enum err write_object(struct item *item)
         .uid = uid,
         .generation = GET_INT(from, ObjectMeta.generation),
         .created = GET_TEXT(from, ObjectMeta.creationTimestamp)};
-    enum err err;
 
     if (uid == NULL || !uuid_read(item->uid, uid)) {
         return ERR_NO_MEMORY;
     }
     metadata.created = metadata.created.size > 0 ? metadata.created : writing->now;
     metadata_set(&writing->tree, &item->doc, &metadata);
-    err = writing->tree.err == ERR_OK ? reset_status(item) : writing->tree.err;
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(writing->tree.err);
+    TRY(reset_status(item));
     /* Admission of these kinds only initializes new objects, and would overwrite imported
      * values. */
     if (builtin != KIND_JOB && builtin != KIND_NAMESPACE && builtin != KIND_PERSISTENT_VOLUME &&
         builtin != KIND_POD) {
-        err = admission_rules_apply(&admission);
+        TRY(admission_rules_apply(&admission));
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = ratchet_validate_new(writing, item->kind, &item->doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(ratchet_validate_new(writing, item->kind, &item->doc));
     return writing_put(writing, item->kind, NULL, uid, &item->doc);
 }
 
@@ -356,18 +348,17 @@ static enum err record_outcome(struct item *item)
     struct map *outcomes = &item->import->outcomes;
     enum builtin builtin = item->kind != NULL ? item->kind->builtin : KIND_NONE;
     const char **outcome = arena_alloc(item->writing->source.arena, sizeof *outcome);
-    enum err err = ERR_OK;
 
     if (outcome == NULL) {
         return ERR_NO_MEMORY;
     }
     *outcome = item->outcome;
     if (item->uid.size > 0 && outcome_of(item, item->uid) == NULL) {
-        err = map_set(outcomes, item->uid, outcome);
+        TRY(map_set(outcomes, item->uid, outcome));
     }
-    return err == ERR_OK && (builtin == KIND_NAMESPACE || builtin == KIND_PERSISTENT_VOLUME)
+    return builtin == KIND_NAMESPACE || builtin == KIND_PERSISTENT_VOLUME
                ? map_set(outcomes, name_key(item, item->kind->plural, item->key.name), outcome)
-               : err;
+               : ERR_OK;
 }
 
 enum err import_writing_add(
@@ -403,7 +394,8 @@ enum err import_writing_add(
         SET_FIELD(tree, &result, ImportItem.pruned, pruned);
     }
     *out_result = result;
-    return tree->err == ERR_OK ? record_outcome(&item) : tree->err;
+    TRY(tree->err);
+    return record_outcome(&item);
 }
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
@@ -414,14 +406,16 @@ static enum err find_taken(struct import_writing *import, const struct map *impo
     const struct object_key_range all = {.end = {.size = 1, .base = {UINT8_MAX}}};
     const struct object *object;
     struct view_list list;
-    enum err err = view_list_init(&list, import->writing->source.view, &all, bytes_of(NULL, 0), 0);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
+    TRY(view_list_init(&list, import->writing->source.view, &all, bytes_of(NULL, 0), 0));
+    while ((object = view_list_next(&list)) != NULL) {
         struct bytes *text = map_get(imported, bytes_of(object_uid(object), UUID_SIZE));
 
-        err = text != NULL ? map_set(&import->taken, *text, text) : ERR_OK;
+        if (text != NULL) {
+            TRY(map_set(&import->taken, *text, text));
+        }
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err import_writing_init(struct import_writing *import, struct writing *writing,
@@ -440,13 +434,14 @@ enum err import_writing_init(struct import_writing *import, struct writing *writ
     map_init(&import->outcomes, seed, MAP_COUNT_MAX);
     map_init(&import->taken, seed, MAP_COUNT_MAX);
     map_init(&imported, seed, MAP_COUNT_MAX);
-    for (uint32_t i = 0; err == ERR_OK && i < objects->count; i++) {
+    TRY(err);
+    for (uint32_t i = 0; i < objects->count; i++) {
         uids[i].text = GET_TEXT(&objects->elements[i], Object.metadata.uid);
         if (uuid_read(uids[i].text, uids[i].bytes)) {
-            err = map_set(&imported, bytes_of(uids[i].bytes, UUID_SIZE), &uids[i].text);
+            TRY(map_set(&imported, bytes_of(uids[i].bytes, UUID_SIZE), &uids[i].text));
         }
     }
-    return err == ERR_OK ? find_taken(import, &imported) : err;
+    return find_taken(import, &imported);
 }
 
 void import_writing_deinit(struct import_writing *import)
@@ -464,7 +459,6 @@ static enum err put_context(struct object_map *map, const struct doc *object, st
     struct object_key key = {.name = GET_TEXT(object, Object.metadata.name)};
     struct object_key_bytes encoded;
     struct doc doc;
-    enum err err;
 
     if (kind == NULL ||
         (kind->builtin != KIND_CUSTOM_RESOURCE_DEFINITION && kind->builtin != KIND_SERVICE_CIDR)) {
@@ -472,18 +466,11 @@ static enum err put_context(struct object_map *map, const struct doc *object, st
     }
     key.group = bytes_of_string(kind->group);
     key.resource = bytes_of_string(kind->plural);
-    err = object_key_encode(&key, &encoded) == ERR_OK ? ERR_OK : ERR_MALFORMED;
-    if (err != ERR_OK) {
-        return err;
+    if (object_key_encode(&key, &encoded) != ERR_OK) {
+        return ERR_MALFORMED;
     }
-    err = schema_decode(kind->object, object, arena, &doc, NULL, NULL);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = object_doc_pack(&doc, arena, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(schema_decode(kind->object, object, arena, &doc, NULL, NULL));
+    TRY(object_doc_pack(&doc, arena, &body));
     object_unref(object_map_put(
         map, object_create(&(struct object_parts){.key = object_key_bytes_of(&encoded),
                  .uid = uid,
@@ -497,14 +484,11 @@ enum err import_writing_extend(
     const struct view *view, const struct doc *context, struct arena *arena, struct view **out_view)
 {
     AUTO(object_map_deinit) struct object_map map = {0};
-    enum err err = ERR_OK;
 
     object_map_ref(view_map(view), &map);
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(context); i++) {
-        err = put_context(&map, &context->elements[i], arena);
+    for (uint32_t i = 0; i < tree_count(context); i++) {
+        TRY(put_context(&map, &context->elements[i], arena));
     }
-    if (err == ERR_OK) {
-        *out_view = view_create(&map, view_index(view), NULL, view_stat(view));
-    }
-    return err;
+    *out_view = view_create(&map, view_index(view), NULL, view_stat(view));
+    return ERR_OK;
 }

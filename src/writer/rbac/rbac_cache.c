@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "state/object_map_diff.h"
 #include "writer/rbac/rbac_selection.h"
 
@@ -121,17 +122,18 @@ static enum err compile_all(struct rbac_cache *cache)
     enum err err = rbac_selection_init(&selection, cache->view, budget_of(cache));
 
     cache->ignored_count = selection.ignored_count;
-    for (size_t i = 0; i < selection.count && err == ERR_OK; i++) {
+    TRY(err);
+    for (size_t i = 0; i < selection.count; i++) {
         struct object *object =
             object_map_get(view_map(cache->view), object_key_encoded(selection.items[i].object));
         struct item item;
 
         cache->cost += selection.items[i].cost;
         if (selection.items[i].state == RBAC_SELECTION_USED && read_item(object, &item)) {
-            err = compile_item(cache, &item, true);
+            TRY(compile_item(cache, &item, true));
         }
     }
-    return err == ERR_OK ? rbac_seal(cache->rbac) : err;
+    return rbac_seal(cache->rbac);
 }
 
 /* Keep the objects of `view`, without its indexes and heartbeats. */

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 
@@ -14,11 +15,9 @@ static enum err find_cost(
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = DOC_SIZE_MAX};
     struct rbac_usage usage = {0};
-    enum err err =
-        object == NULL ? ERR_OK : object_doc_pack(object, admission->writing->source.arena, &body);
 
-    if (err != ERR_OK) {
-        return err;
+    if (object != NULL) {
+        TRY(object_doc_pack(object, admission->writing->source.arena, &body));
     }
     if (object != NULL) {
         (void)rbac_usage_read(
@@ -73,16 +72,12 @@ static enum err check_growth(const struct admission *admission, uint64_t growth)
 enum err rbac_limits_check(const struct admission *admission)
 {
     uint64_t before, after;
-    enum err err;
 
     /* A new leader must be able to restore the built-in roles. */
     if (admission->writing->source.caller.user.size == 0) {
         return ERR_OK;
     }
-    err = find_cost(admission, admission->old, &before);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = find_cost(admission, admission->object, &after);
-    return err != ERR_OK || after <= before ? err : check_growth(admission, after - before);
+    TRY(find_cost(admission, admission->old, &before));
+    TRY(find_cost(admission, admission->object, &after));
+    return after <= before ? ERR_OK : check_growth(admission, after - before);
 }

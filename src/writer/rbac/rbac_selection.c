@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/doc_msgpack.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "state/view_resource.h"
 
@@ -182,15 +183,11 @@ enum err rbac_selection_document(
 
     for (size_t i = 0; i < RBAC_USAGE_FIELDS; i++) {
         struct doc value;
-        enum err err;
 
         if (usage->fields[i].size == 0) {
             continue;
         }
-        err = doc_msgpack_decode(usage->fields[i], arena, &value, NULL);
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(doc_msgpack_decode(usage->fields[i], arena, &value, NULL));
         tree_set(&tree, i == RBAC_USAGE_LABELS ? &metadata : &doc, keys[i], value);
     }
     SET_FIELD(&tree, &metadata, ObjectMeta.name, doc_string(name));
@@ -212,10 +209,7 @@ static enum err compile_object(const struct object *object, struct arena *arena,
     if (doc == NULL) {
         return arena_refusal(arena, sizeof *doc);
     }
-    err = rbac_selection_document(key.name, &usage, arena, doc);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(rbac_selection_document(key.name, &usage, arena, doc));
     if (usage.is_role) {
         return rbac_add_role(rbac, key.namespace, doc);
     }

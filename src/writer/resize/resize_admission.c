@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/pod/pod_resources.h"
@@ -57,15 +58,11 @@ enum err resize_admission_check(const struct admission *admission)
         name.size > 0 ? view_get_named(source->view, "", "nodes", VIEW_NO_NAMESPACE, name) : NULL;
     const struct doc *labels, *os;
     struct doc node;
-    enum err err;
 
     if (object == NULL) {
         return ERR_OK;
     }
-    err = object_doc_of(object, builtin_kind(KIND_NODE), 0, source->arena, &node);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, builtin_kind(KIND_NODE), 0, source->arena, &node));
     labels = GET(&node, Node.metadata.labels);
     os = labels != NULL ? doc_get(labels, bytes_of_string("kubernetes.io/os")) : NULL;
     if (os != NULL && os->type == DOC_STRING && !text_is(doc_bytes(os), "linux")) {

@@ -2,6 +2,7 @@
 #include "writer/validation/ratchet.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "crd/crd_validate.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -21,9 +22,7 @@ enum likeness {
 
 static enum err outcome(const struct issues *issues)
 {
-    if (issues->err != ERR_OK) {
-        return issues->err;
-    }
+    TRY(issues->err);
     return issues->count > 0 ? ERR_INVALID : ERR_OK;
 }
 
@@ -99,16 +98,17 @@ static void excuse(struct issues *issues, const struct issues *known, enum liken
                 (issues->count - i) * sizeof *issues->items);
         }
     }
-    issues->err = issues->err == ERR_OK ? known->err : issues->err;
+    if (issues->err == ERR_OK) {
+        issues->err = known->err;
+    }
 }
 
 /* Copy the object and apply this release's defaults. */
 static enum err fill(const struct schema_kind *kind, const struct doc *object, struct arena *arena,
     struct doc *out_filled)
 {
-    enum err err = doc_copy(object, arena, out_filled);
-
-    return err == ERR_OK ? schema_default(kind->object, out_filled, arena) : err;
+    TRY(doc_copy(object, arena, out_filled));
+    return schema_default(kind->object, out_filled, arena);
 }
 
 /* Whether ratcheting applies. Custom resources are ratcheted by their own schema validation, and a
@@ -125,19 +125,12 @@ static enum err excuse_stored(
     struct arena *arena = writing->source.arena;
     struct issues known;
     struct doc doc, filled;
-    enum err err;
 
     if (stored == NULL || !is_excusable(kind, &writing->issues)) {
         return ERR_OK;
     }
-    err = object_doc_of(stored, kind, 0, arena, &doc);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = fill(kind, &doc, arena, &filled);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(stored, kind, 0, arena, &doc));
+    TRY(fill(kind, &doc, arena, &filled));
     known = no_issues(writing);
     find_issues(kind, &filled, NULL, false, &known);
     excuse(&writing->issues, &known, SAME_MESSAGE);
@@ -147,9 +140,8 @@ static enum err excuse_stored(
 static enum err excuse_owners(struct writing *writing, const struct doc *object)
 {
     const struct doc *owners = GET(object, Object.metadata.ownerReferences);
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; err == ERR_OK && i < tree_count(owners); i++) {
+    for (uint32_t i = 0; i < tree_count(owners); i++) {
         const struct doc *owner = &owners->elements[i];
         const struct schema_kind *kind = schema_kind_typed(
             GET_TEXT(owner, OwnerReference.apiVersion), GET_TEXT(owner, OwnerReference.kind));
@@ -160,10 +152,10 @@ static enum err excuse_owners(struct writing *writing, const struct doc *object)
                 .namespace = GET_TEXT(object, Object.metadata.namespace),
                 .name = GET_TEXT(owner, OwnerReference.name)};
 
-            err = excuse_stored(writing, kind, view_get(writing->source.view, &key));
+            TRY(excuse_stored(writing, kind, view_get(writing->source.view, &key)));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 const struct object *ratchet_restored_version(const struct writing *writing)
@@ -179,18 +171,10 @@ const struct object *ratchet_restored_version(const struct writing *writing)
 enum err ratchet_validate_new(
     struct writing *writing, const struct schema_kind *kind, const struct doc *object)
 {
-    enum err err;
-
     find_issues(kind, object, NULL, false, &writing->issues);
-    err = excuse_stored(writing, kind, ratchet_restored_version(writing));
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(excuse_stored(writing, kind, ratchet_restored_version(writing)));
     if (writing->issues.count > 0 && writing->source.caller.is_controller) {
-        err = excuse_owners(writing, object);
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(excuse_owners(writing, object));
     }
     return outcome(&writing->issues);
 }
@@ -248,7 +232,6 @@ enum err ratchet_validate_change(struct writing *writing, const struct writing_c
     uint32_t of_admission = writing->issues.count;
     struct issues known;
     struct doc old, filled, stored;
-    enum err err;
 
     if (outcome(&writing->issues) == ERR_OK && is_valid_pod_status(writing, change, object)) {
         return ERR_OK;
@@ -258,18 +241,9 @@ enum err ratchet_validate_change(struct writing *writing, const struct writing_c
         return outcome(&writing->issues);
     }
     /* Apply the current defaults, because the object may have been stored before they existed. */
-    err = fill(kind, held, arena, &old);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = fill(kind, object, arena, &filled);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = fill(kind, change->old, arena, &stored);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(fill(kind, held, arena, &old));
+    TRY(fill(kind, object, arena, &filled));
+    TRY(fill(kind, change->old, arena, &stored));
     writing->issues = no_issues(writing);
     find_issues(kind, &filled, &old, is_of_client, &writing->issues);
     if (change->is_whole || is_excusable(kind, &writing->issues)) {
@@ -277,6 +251,6 @@ enum err ratchet_validate_change(struct writing *writing, const struct writing_c
         find_issues(kind, &stored, &stored, is_of_client, &known);
         excuse(&writing->issues, &known, change->is_whole ? SAME_FIELD : SAME_MESSAGE);
     }
-    err = excuse_stored(writing, kind, ratchet_restored_version(writing));
-    return err == ERR_OK ? outcome(&writing->issues) : err;
+    TRY(excuse_stored(writing, kind, ratchet_restored_version(writing)));
+    return outcome(&writing->issues);
 }

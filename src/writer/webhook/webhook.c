@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -86,23 +87,20 @@ static enum err compile(
     struct arena *arena = &configuration->arena;
     const struct doc *list;
     struct doc doc;
-    enum err err = object_doc_of(object, kind_of(type), 0, arena, &doc);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_doc_of(object, kind_of(type), 0, arena, &doc));
     list = GET(&doc, MutatingWebhookConfiguration.webhooks);
     configuration->webhooks = arena_alloc_array(arena, tree_count(list), sizeof(struct webhook));
     if (configuration->webhooks == NULL) {
         return ERR_NO_MEMORY;
     }
-    while (err == ERR_OK && configuration->count < tree_count(list)) {
+    while (configuration->count < tree_count(list)) {
         struct webhook *webhook = &configuration->webhooks[configuration->count];
 
         *webhook = (struct webhook){.target = {.type = type, .owner = object}};
-        err = compile_webhook(&list->elements[configuration->count++], arena, webhook);
+        TRY(compile_webhook(&list->elements[configuration->count++], arena, webhook));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* The compiled form is cached with the object. */
@@ -249,10 +247,9 @@ static enum err deny(const struct invocation *invocation, struct bytes json)
     struct doc status = doc_object();
     struct bytes reason, why;
     int64_t code;
-    enum err err = json.size == 0 ? ERR_OK : doc_json_decode(json, arena, &status, NULL);
 
-    if (err != ERR_OK) {
-        return err;
+    if (json.size != 0) {
+        TRY(doc_json_decode(json, arena, &status, NULL));
     }
     code = GET_INT(&status, Status.code);
     reason = shorten(arena, GET_TEXT(&status, Status.reason));
@@ -265,8 +262,8 @@ static enum err deny(const struct invocation *invocation, struct bytes json)
         "admission webhook \"%.*s\" denied the request%s%.*s",
         TEXT_OF(invocation->webhook->target.name), why.size > 0 ? ": " : " without explanation",
         TEXT_OF(why));
-    err = read_details(GET(&status, Status.details), arena, failure);
-    return err == ERR_OK ? ERR_FORBIDDEN : err;
+    TRY(read_details(GET(&status, Status.details), arena, failure));
+    return ERR_FORBIDDEN;
 }
 
 /* -- Calls ------------------------------------------------------------------------------------- */
@@ -307,14 +304,8 @@ static enum err match(struct invocation *invocation, bool *out_is_match)
     if (webhook->has_invalid_selector) {
         return fail_call(invocation, bytes_of_string("it has an invalid selector"));
     }
-    err = admission_chain_subject(chain, resource, &invocation->subject);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = test_conditions(invocation, out_is_match);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_chain_subject(chain, resource, &invocation->subject));
+    TRY(test_conditions(invocation, out_is_match));
     if (*out_is_match && (source->webhook_cache == NULL || view_is_copy(source->view))) {
         *out_is_match = false;
         admission_chain_warn(chain,
@@ -329,11 +320,8 @@ static enum err apply_remarks(const struct invocation *invocation, struct bytes 
 {
     const struct doc *warnings, *annotations;
     struct doc remarks;
-    enum err err = doc_json_decode(json, invocation->arena, &remarks, NULL);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_json_decode(json, invocation->arena, &remarks, NULL));
     warnings = tree_at(&remarks, "warnings");
     annotations = tree_at(&remarks, "auditAnnotations");
     FOR_EACH (warning, warnings) {
@@ -411,9 +399,7 @@ static enum err find_call(const struct invocation *invocation, const struct webh
 
     tree_set(tree, &content, "object", subject->object);
     tree_set(tree, &content, "oldObject", subject->old);
-    if (tree->err != ERR_OK) {
-        return tree->err;
-    }
+    TRY(tree->err);
     return webhook_cache_find(chain->writing->source.webhook_cache, &request, out_call);
 }
 
@@ -441,40 +427,31 @@ static enum err call_webhook(struct admission_chain *chain, const struct webhook
         .chain = chain, .arena = chain->writing->source.arena, .webhook = webhook, .index = index};
     const struct webhook_call *call;
     bool is_match;
-    enum err err = match(&invocation, &is_match);
 
-    if (err != ERR_OK || !is_match) {
-        return err;
+    TRY(match(&invocation, &is_match));
+    if (!is_match) {
+        return ERR_OK;
     }
-    err = find_call(&invocation, &call);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(find_call(&invocation, &call));
     CHECK(call->outcome != WEBHOOK_OPEN); /* An unanswered call must never count as allowed. */
     CHECK(call->is_used);                 /* Replay needs its result in the log. */
-    err = guard_namespace(chain);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(guard_namespace(chain));
     if (call->remarks.size > 0) {
-        err = apply_remarks(&invocation, buffer_bytes(&call->remarks));
-    }
-    if (err != ERR_OK) {
-        return err;
+        TRY(apply_remarks(&invocation, buffer_bytes(&call->remarks)));
     }
     *out_refusal = call->outcome != WEBHOOK_ALLOWED ? call : NULL;
     if (call->outcome == WEBHOOK_DENIED) {
         return deny(&invocation, buffer_bytes(&call->result));
     }
     if (call->outcome == WEBHOOK_FAILED) {
-        err = fail_call(&invocation, buffer_bytes(&call->result));
+        TRY(fail_call(&invocation, buffer_bytes(&call->result)));
     } else if (call->result.size > 0) {
-        err = apply_patch(&invocation, buffer_bytes(&call->result));
+        TRY(apply_patch(&invocation, buffer_bytes(&call->result)));
     }
-    if (err == ERR_OK && webhook->is_reinvoked) {
+    if (webhook->is_reinvoked) {
         admission_chain_record_call(chain, webhook->target.owner, webhook);
     }
-    return err;
+    return ERR_OK;
 }
 
 /* Call the webhook. If a failure about a Secret will be stored, withhold its message, which could
@@ -502,15 +479,14 @@ enum err webhook_mutate(struct admission_chain *chain)
 {
     const struct webhook *webhook;
     struct walk walk;
-    enum err err = ERR_OK;
 
     begin_walk(&walk, chain->writing->source.view, WEBHOOK_MUTATING);
-    while (err == ERR_OK && (webhook = next_webhook(&walk)) != NULL) {
+    while ((webhook = next_webhook(&walk)) != NULL) {
         if (admission_chain_is_due(chain, webhook->target.owner, webhook)) {
-            err = invoke(chain, webhook, walk.count - 1);
+            TRY(invoke(chain, webhook, walk.count - 1));
         }
     }
-    return err == ERR_OK ? walk.err : err;
+    return walk.err;
 }
 
 enum err webhook_validate(struct admission_chain *chain)
@@ -532,8 +508,9 @@ enum err webhook_validate(struct admission_chain *chain)
             return err;
         }
     }
-    if (walk.err != ERR_OK || is_pending) {
-        return walk.err != ERR_OK ? walk.err : ERR_PENDING;
+    TRY(walk.err);
+    if (is_pending) {
+        return ERR_PENDING;
     }
     if (first_failure.code != 0) {
         chain->writing->failure = first_failure;

@@ -8,6 +8,7 @@
 #include "base/doc_json.h"
 #include "base/doc_msgpack.h"
 #include "base/sha256.h"
+#include "base/try.h"
 
 enum { REQUEST_SIZE_MAX = 8 << 20 };
 
@@ -109,13 +110,11 @@ static enum err open_call(struct webhook_cache *cache, const struct webhook_requ
     const uint8_t *hash, struct buffer *content)
 {
     struct webhook_call *call;
-    enum err err = cache->size + content->size > WEBHOOK_CACHE_SIZE_MAX
-                       ? ERR_TOO_BIG
-                       : add_call(cache, hash, &call);
 
-    if (err != ERR_OK) {
-        return err;
+    if (cache->size + content->size > WEBHOOK_CACHE_SIZE_MAX) {
+        return ERR_TOO_BIG;
     }
+    TRY(add_call(cache, hash, &call));
     call->target = *request->target;
     call->target.owner = object_ref(call->target.owner);
     call->operation = request->operation;
@@ -133,13 +132,9 @@ enum err webhook_cache_find(struct webhook_cache *cache, const struct webhook_re
     AUTO(buffer_deinit) struct buffer content = {.size_max = REQUEST_SIZE_MAX};
     uint8_t hash[SHA256_SIZE];
     struct webhook_call *call;
-    enum err err = request->is_secret
-                       ? doc_msgpack_encode(request->content, DOC_WALK_CANONICAL, &content)
-                       : doc_json_encode(request->content, DOC_JSON_CANONICAL, &content);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(request->is_secret ? doc_msgpack_encode(request->content, DOC_WALK_CANONICAL, &content)
+                           : doc_json_encode(request->content, DOC_JSON_CANONICAL, &content));
     hash_request(request, buffer_bytes(&content), hash);
     call = find_own_call(cache, request->target->owner, hash);
     if (call == NULL) {
@@ -204,17 +199,14 @@ enum err webhook_cache_restore(struct webhook_cache *cache, const uint8_t hash[W
     struct bytes name, enum webhook_outcome outcome, struct bytes result)
 {
     struct webhook_call *call;
-    enum err err;
 
     if (find_call(cache, hash) != NULL) {
         return ERR_OK;
     }
-    err = add_call(cache, hash, &call);
-    if (err == ERR_OK) {
-        call->target.name = name;
-        webhook_cache_finish(cache, call, outcome, result, (struct bytes){0});
-    }
-    return err;
+    TRY(add_call(cache, hash, &call));
+    call->target.name = name;
+    webhook_cache_finish(cache, call, outcome, result, (struct bytes){0});
+    return ERR_OK;
 }
 
 void webhook_cache_clear_used(struct webhook_cache *cache)

@@ -9,6 +9,7 @@
 #include "base/doc_msgpack.h"
 #include "base/once.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/schema_decode.h"
 #include "schema/schema_validate.h"
@@ -154,9 +155,10 @@ static enum err take_object(
             text_format(arena, "returned invalid object at index %u: %.*s", index, TEXT_OF(why)));
     }
     is_changed = restore_metadata(&tree, object, &returned);
-    err = tree.err != ERR_OK
-              ? tree.err
-              : schema_decode(conversion->to->object, &returned, arena, &pruned, NULL, &error);
+    err = tree.err;
+    if (err == ERR_OK) {
+        err = schema_decode(conversion->to->object, &returned, arena, &pruned, NULL, &error);
+    }
     if (err == ERR_MALFORMED) {
         why = bytes_of_string(error.text);
     } else if (err == ERR_OK && is_changed) {
@@ -167,12 +169,11 @@ static enum err take_object(
             text_format(arena, "returned invalid metadata in object at index %u: %.*s", index,
                 TEXT_OF(why)));
     }
-    if (err == ERR_OK) {
-        (void)doc_object_remove(&pruned, bytes_of_string("kind"));
-        (void)doc_object_remove(&pruned, bytes_of_string("apiVersion"));
-        *object = pruned;
-    }
-    return err;
+    TRY(err);
+    (void)doc_object_remove(&pruned, bytes_of_string("kind"));
+    (void)doc_object_remove(&pruned, bytes_of_string("apiVersion"));
+    *object = pruned;
+    return ERR_OK;
 }
 
 /* Replace the elements of `objects`, which have a kind and apiVersion, with their conversions. */
@@ -189,28 +190,24 @@ static enum err convert(struct webhook_conversion *conversion, struct doc *objec
 
     tree_set_some(&tree, &content, "desiredAPIVersion", object_doc_version(conversion->to, arena));
     tree_set(&tree, &content, "objects", *objects);
-    if (err != ERR_OK || tree.err != ERR_OK) {
-        return err != ERR_OK ? err : tree.err;
-    }
-    err = webhook_cache_find(conversion->cache, &request, &call);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
+    TRY(tree.err);
+    TRY(webhook_cache_find(conversion->cache, &request, &call));
     CHECK(objects->count > 0);
     if (call->outcome != WEBHOOK_ALLOWED) {
         return fail(conversion, &objects->elements[0],
             text_format(arena, "failed: %.*s", TEXT_OF(buffer_bytes(&call->result))));
     }
-    err = doc_json_decode(buffer_bytes(&call->result), arena, &returned, NULL);
-    if (err == ERR_OK && (returned.type != DOC_ARRAY || returned.count != objects->count)) {
+    TRY(doc_json_decode(buffer_bytes(&call->result), arena, &returned, NULL));
+    if (returned.type != DOC_ARRAY || returned.count != objects->count) {
         return fail(conversion, &objects->elements[0],
             text_format(
                 arena, "returned %u objects, expected %u", tree_count(&returned), objects->count));
     }
-    for (uint32_t i = 0; i < objects->count && err == ERR_OK; i++) {
-        err = take_object(conversion, i, returned.elements[i], &objects->elements[i]);
+    for (uint32_t i = 0; i < objects->count; i++) {
+        TRY(take_object(conversion, i, returned.elements[i], &objects->elements[i]));
     }
-    return err;
+    return ERR_OK;
 }
 
 /* -- Stored objects ---------------------------------------------------------------------------- */
@@ -261,15 +258,9 @@ static enum err keep_converted(
     AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
     struct converted *converted;
     struct doc stored;
-    enum err err = object_custom_write(conversion->to, doc, conversion->arena, &stored);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = object_doc_pack(&stored, conversion->arena, &body);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(object_custom_write(conversion->to, doc, conversion->arena, &stored));
+    TRY(object_doc_pack(&stored, conversion->arena, &body));
     converted = calloc(1, sizeof *converted);
     if (converted == NULL) {
         return ERR_NO_MEMORY;
@@ -288,30 +279,27 @@ enum err webhook_conversion_run(
     struct webhook_conversion *conversion, struct object *const *objects, uint32_t count)
 {
     struct doc docs = doc_array();
-    enum err err = ERR_OK;
 
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         struct doc doc;
 
-        err = object_doc_of(objects[i], object_custom_stored_kind(objects[i], conversion->to),
-            OBJECT_DOC_TYPED, conversion->arena, &doc);
-        if (err == ERR_OK && secret_is_in_object(conversion->to, objects[i])) {
-            err = secret_open(
-                &conversion->keys, object_uid(objects[i]), &doc, conversion->arena, &doc);
+        TRY(object_doc_of(objects[i], object_custom_stored_kind(objects[i], conversion->to),
+            OBJECT_DOC_TYPED, conversion->arena, &doc));
+        if (secret_is_in_object(conversion->to, objects[i])) {
+            TRY(secret_open(
+                &conversion->keys, object_uid(objects[i]), &doc, conversion->arena, &doc));
         }
-        if (err == ERR_OK) {
-            err = doc_array_append(&docs, conversion->arena, doc);
-        }
+        TRY(doc_array_append(&docs, conversion->arena, doc));
     }
-    if (err == ERR_OK && count > 0) {
-        err = convert(conversion, &docs);
+    if (count > 0) {
+        TRY(convert(conversion, &docs));
     }
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         if (webhook_conversion_find(objects[i], conversion->definition, conversion->to) == NULL) {
-            err = keep_converted(conversion, objects[i], &docs.elements[i]);
+            TRY(keep_converted(conversion, objects[i], &docs.elements[i]));
         }
     }
-    return err;
+    return ERR_OK;
 }
 
 struct object *webhook_conversion_find(
@@ -367,7 +355,10 @@ enum err webhook_conversion_apply(struct writing *writing, const struct schema_k
     tree_set_some(tree, &typed, "apiVersion", object_doc_version(from, tree->arena));
     SET_FIELD(tree, &typed, Object.kind, doc_text(from->kind));
     tree_append(tree, &objects, typed);
-    err = tree->err != ERR_OK ? tree->err : convert(&conversion, &objects);
+    err = tree->err;
+    if (err == ERR_OK) {
+        err = convert(&conversion, &objects);
+    }
     if (err == ERR_OK) {
         *object = objects.elements[0];
     } else if (err == ERR_FORBIDDEN) {

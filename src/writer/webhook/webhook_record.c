@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "schema/tree.h"
 #include "state/object_key.h"
 
@@ -110,11 +111,7 @@ enum err webhook_record_encode(
         return ERR_OK;
     }
     for (; used.call != NULL; used.call = used.call->next_used, count++) {
-        enum err err = buffer_append(&list, &used, sizeof used);
-
-        if (err != ERR_OK) {
-            return err;
-        }
+        TRY(buffer_append(&list, &used, sizeof used));
     }
     if (count > 1) {
         qsort(list.base, count, sizeof used, compare_calls);
@@ -142,30 +139,29 @@ static enum err restore_result(struct pack_reader *reader, struct webhook_cache 
     struct bytes name, result;
     uint64_t outcome;
     uint32_t count;
-    enum err err = ERR_OK;
 
     pack_read_array_of(reader, RESULT_VALUES);
     name = pack_read_str(reader, OBJECT_KEY_NAME_MAX);
     outcome = pack_read_uint(reader, WEBHOOK_FAILED);
     result = pack_read_bin(reader, WEBHOOK_CACHE_SIZE_MAX);
     count = pack_read_array(reader, WEBHOOK_CACHE_CALLS_MAX);
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         uint8_t hash[WEBHOOK_HASH_SIZE];
 
         pack_read_bin_into(reader, hash, sizeof hash);
-        err = outcome == WEBHOOK_OPEN ? ERR_MALFORMED : pack_reader_result(reader);
-        if (err == ERR_OK) {
-            err = webhook_cache_restore(cache, hash, name, (enum webhook_outcome)outcome, result);
+        if (outcome == WEBHOOK_OPEN) {
+            return ERR_MALFORMED;
         }
+        TRY(pack_reader_result(reader));
+        TRY(webhook_cache_restore(cache, hash, name, (enum webhook_outcome)outcome, result));
     }
-    return err;
+    return ERR_OK;
 }
 
 enum err webhook_record_restore(struct bytes record, struct webhook_cache *cache)
 {
     struct pack_reader reader;
     uint32_t count;
-    enum err err = ERR_OK;
 
     if (record.size == 0) {
         return ERR_OK;
@@ -173,10 +169,10 @@ enum err webhook_record_restore(struct bytes record, struct webhook_cache *cache
     begin_record(&reader, record);
     pack_read_skip(&reader);
     count = pack_read_array(&reader, WEBHOOK_CACHE_CALLS_MAX);
-    for (uint32_t i = 0; i < count && err == ERR_OK; i++) {
-        err = restore_result(&reader, cache);
+    for (uint32_t i = 0; i < count; i++) {
+        TRY(restore_result(&reader, cache));
     }
-    return err == ERR_OK ? pack_reader_result(&reader) : err;
+    return pack_reader_result(&reader);
 }
 
 void webhook_record_reader_init(struct webhook_record_reader *reader, struct bytes record)

@@ -9,6 +9,7 @@
 #include "base/doc_json.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "base/uuid.h"
 #include "schema/field/field.h"
@@ -61,19 +62,10 @@ static enum err decrypt_request(
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = MEMORY_MAX};
     struct doc request;
-    enum err err = doc_msgpack_decode(buffer_bytes(&call->request), &arena, &request, NULL);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = decrypt_member(&request, "object", keys, &arena);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = decrypt_member(&request, "oldObject", keys, &arena);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(doc_msgpack_decode(buffer_bytes(&call->request), &arena, &request, NULL));
+    TRY(decrypt_member(&request, "object", keys, &arena));
+    TRY(decrypt_member(&request, "oldObject", keys, &arena));
     return doc_json_encode(&request, DOC_JSON_COMPACT, out_json);
 }
 
@@ -83,23 +75,16 @@ enum err webhook_review_encode(const struct webhook_call *call, struct bytes uid
     AUTO(buffer_deinit) struct buffer decrypted = {.size_max = out->size_max};
     char head[MESSAGE_MAX];
     struct bytes members;
-    enum err err = call->is_secret ? decrypt_request(call, keys, &decrypted) : ERR_OK;
 
-    if (err != ERR_OK) {
-        return err;
+    if (call->is_secret) {
+        TRY(decrypt_request(call, keys, &decrypted));
     }
     members = buffer_rest(call->is_secret ? &decrypted : &call->request, 1, SIZE_MAX);
     (void)snprintf(head, sizeof head,
         "{\"kind\":\"%s\",\"apiVersion\":\"%s\",\"request\":{\"uid\":\"%.*s\",", kind_of(call),
         version_of(call), TEXT_OF(uid));
-    err = buffer_append(out, head, strlen(head));
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = buffer_append(out, members.base, members.size);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(buffer_append(out, head, strlen(head)));
+    TRY(buffer_append(out, members.base, members.size));
     return buffer_append(out, "}", 1);
 }
 

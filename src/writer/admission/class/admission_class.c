@@ -3,6 +3,7 @@
 
 #include "base/pick.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/view_resource.h"
@@ -18,9 +19,7 @@ static enum err read_default(
     enum err err = pick_read(object_body(class), fields, arena, &doc);
 
     *out = bytes_of(NULL, 0);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (text_is(tree_text(GET(&doc, Object.metadata.annotations), key), "true")) {
         *out = GET_TEXT(&doc, Object.metadata.creationTimestamp);
     }
@@ -36,6 +35,7 @@ enum err admission_class_find_default(const struct view *view, const struct sche
     enum err err = view_list_kind(&list, view, kind, VIEW_ALL_NAMESPACES);
 
     *out_name = bytes_of(NULL, 0);
+    TRY(err);
     while (err == ERR_OK && (class = view_list_next(&list)) != NULL) {
         struct bytes created;
         struct object_key key;
@@ -55,18 +55,17 @@ enum err admission_class_fill_ingress(const struct admission *admission)
     struct tree *tree = &admission->writing->tree;
     struct bytes class;
     struct doc *spec;
-    enum err err;
 
     if (HAS(admission->object, Ingress.spec.ingressClassName) ||
         doc_get(GET(admission->object, Ingress.metadata.annotations),
             bytes_of_string("kubernetes.io/ingress.class")) != NULL) {
         return ERR_OK;
     }
-    err = admission_class_find_default(admission->writing->source.view,
+    TRY(admission_class_find_default(admission->writing->source.view,
         builtin_kind(KIND_INGRESS_CLASS), "ingressclass.kubernetes.io/is-default-class",
-        tree->arena, &class);
-    if (err != ERR_OK || class.size == 0) {
-        return err;
+        tree->arena, &class));
+    if (class.size == 0) {
+        return ERR_OK;
     }
     spec = tree_object_in(tree, admission->object, "spec");
     if (spec != NULL) {

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/meter.h"
+#include "base/try.h"
 #include "state/level.h"
 #include "writer/admission/dynamic/admission_memo.h"
 #include "writer/admission/policy/admission_policy.h"
@@ -37,7 +38,8 @@ static enum err conclude(struct admission_chain *chain, enum err err)
     if (chain->writing->source.report != NULL) {
         chain->writing->source.report->is_denied = err == ERR_FORBIDDEN;
     }
-    return chain->writing->tree.err != ERR_OK ? chain->writing->tree.err : err;
+    TRY(chain->writing->tree.err);
+    return err;
 }
 
 static enum err mutate_round(struct admission_chain *chain)
@@ -71,18 +73,19 @@ static enum err fill_again(
 enum err admission_chain_mutate(
     struct admission_chain *chain, admission_chain_fill_fn on_fill, void *data)
 {
-    enum err err = chain->is_active ? mutate_round(chain) : ERR_OK;
-
-    if (err != ERR_OK || chain->changes == 0) {
-        return err;
+    if (chain->is_active) {
+        TRY(mutate_round(chain));
+    }
+    if (chain->changes == 0) {
+        return ERR_OK;
     }
     CHECK(chain->round == 0); /* Rules are reinvoked at most once. */
     CHECK(chain->request.object != NULL);
     chain->round = 1;
     if (on_fill != NULL) {
-        err = fill_again(chain, on_fill, data);
+        TRY(fill_again(chain, on_fill, data));
     }
-    return err == ERR_OK ? mutate_round(chain) : err;
+    return mutate_round(chain);
 }
 
 enum err admission_chain_validate(struct admission_chain *chain)

@@ -7,6 +7,7 @@
 #include "base/doc_msgpack.h"
 #include "base/meter.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -24,7 +25,6 @@ static enum err convert(struct admission_chain *chain, const struct schema_kind 
 {
     struct arena *arena = chain->writing->source.arena;
     struct doc stored;
-    enum err err;
 
     if (from != to && webhook_conversion_is_used(chain->writing, from) &&
         !secret_is_in_doc(object)) {
@@ -33,8 +33,8 @@ static enum err convert(struct admission_chain *chain, const struct schema_kind 
     if (from == to || from->custom != NULL) {
         return ERR_OK;
     }
-    err = form_to_stored(from, object, arena, &stored);
-    return err == ERR_OK ? form_from_stored(to, &stored, arena, object) : err;
+    TRY(form_to_stored(from, object, arena, &stored));
+    return form_from_stored(to, &stored, arena, object);
 }
 
 static bool is_untyped_member(const struct doc_member *member, void *context)
@@ -85,7 +85,8 @@ static enum err to_subject(struct admission_chain *chain, const struct schema_ki
     }
     *out_object =
         with_type(&writing->tree, out_object, object_doc_version(kind, arena), kind->kind);
-    return err != ERR_OK ? err : writing->tree.err;
+    TRY(err);
+    return writing->tree.err;
 }
 
 bool admission_chain_is_encrypted(const struct admission_chain *chain)
@@ -220,9 +221,8 @@ enum err admission_chain_subject(struct admission_chain *chain, const struct sch
             err = to_subject(chain, subject.kind, request->old, &subject.old);
         }
         subject.request = describe(chain, &subject);
-        if (err != ERR_OK || chain->writing->tree.err != ERR_OK) {
-            return err != ERR_OK ? err : chain->writing->tree.err;
-        }
+        TRY(err);
+        TRY(chain->writing->tree.err);
         chain->subject = subject;
     }
     *out_subject = chain->subject;
@@ -360,21 +360,21 @@ enum err admission_chain_replace(struct admission_chain *chain,
     struct admission_request *request = &chain->request;
     struct tree *tree = &chain->writing->tree;
     struct doc after = *patched, paths;
-    enum err err = request->object == NULL
-                       ? error_set(error, ERR_MALFORMED, "the request has no object to change")
-                       : check_kept(chain, subject, patched, error);
 
-    if (err == ERR_OK && subject->kind != NULL) {
-        err = decode(chain, subject->kind, !is_webhook, &after, error);
+    if (request->object == NULL) {
+        return error_set(error, ERR_MALFORMED, "the request has no object to change");
     }
-    if (err != ERR_OK || doc_is_equal(&after, &subject->object)) {
-        return err;
+    TRY(check_kept(chain, subject, patched, error));
+    if (subject->kind != NULL) {
+        TRY(decode(chain, subject->kind, !is_webhook, &after, error));
+    }
+    if (doc_is_equal(&after, &subject->object)) {
+        return ERR_OK;
     }
     paths = admission_chain_paths(tree, &subject->object, &after);
     after = tree_filter(tree, &after, is_untyped_member, NULL);
-    err = subject->kind == NULL ? ERR_OK : convert(chain, subject->kind, request->kind, &after);
-    if (err != ERR_OK) {
-        return err;
+    if (subject->kind != NULL) {
+        TRY(convert(chain, subject->kind, request->kind, &after));
     }
     if (request->kind != NULL && HAS(request->object, Object.kind)) {
         after = with_type(
@@ -383,6 +383,6 @@ enum err admission_chain_replace(struct admission_chain *chain,
     *request->object = after;
     chain->changes++;
     chain->subject.resource = NULL;
-    err = report(chain, is_webhook, by, paths);
-    return err != ERR_OK ? err : tree->err;
+    TRY(report(chain, is_webhook, by, paths));
+    return tree->err;
 }

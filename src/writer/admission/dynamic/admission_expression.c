@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/field/field.h"
 #include "writer/admission/dynamic/admission_memo.h"
@@ -330,11 +331,9 @@ static enum err evaluate_doc(const struct admission_expression *expression,
     struct cel_context context = {.arena = &scope->arena, .steps_left = DOC_STEPS_MAX};
     struct cel_value value = {0};
     struct doc doc;
-    enum err err = evaluate(expression, scope, &value, out_why);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(evaluate(expression, scope, &value, out_why));
     err = cel_value_to_doc(&context, value, &doc);
     if (err == ERR_OK) {
         err = doc_copy(&doc, arena, out_doc);
@@ -354,14 +353,14 @@ static enum err evaluate_scalar(const struct admission_expression *expression,
     struct admission_scope *scope, struct doc *out_doc, struct bytes *out_why)
 {
     struct cel_value value = {0};
-    enum err err = evaluate(expression, scope, &value, out_why);
 
-    if (err == ERR_OK && value.kind == CEL_BOOL) {
+    TRY(evaluate(expression, scope, &value, out_why));
+    if (value.kind == CEL_BOOL) {
         *out_doc = doc_bool(value.boolean);
-    } else if (err == ERR_OK && value.kind == CEL_STRING) {
+    } else if (value.kind == CEL_STRING) {
         *out_doc = doc_string(cel_bytes(value));
     }
-    return err;
+    return ERR_OK;
 }
 
 static struct admission_outcome recall_or_evaluate(

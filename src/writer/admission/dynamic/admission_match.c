@@ -2,6 +2,7 @@
 #include "writer/admission/dynamic/admission_match.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 
@@ -16,16 +17,9 @@ enum err admission_match_read(const struct doc *source, bool is_webhook, struct 
     struct admission_match *out_match)
 {
     struct admission_match match = admission_match_read_rules(source, is_webhook);
-    enum err err =
-        read_selector(GET(source, MatchResources.namespaceSelector), arena, &match.namespaces);
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = read_selector(GET(source, MatchResources.objectSelector), arena, &match.objects);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(read_selector(GET(source, MatchResources.namespaceSelector), arena, &match.namespaces));
+    TRY(read_selector(GET(source, MatchResources.objectSelector), arena, &match.objects));
     *out_match = match;
     return ERR_OK;
 }

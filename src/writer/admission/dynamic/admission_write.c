@@ -2,6 +2,7 @@
 #include "writer/admission/dynamic/admission_write.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -26,9 +27,8 @@ static struct admission_request request_of(
 
 static enum err run_both(struct admission_chain *chain)
 {
-    enum err err = admission_chain_mutate(chain, NULL, NULL);
-
-    return err == ERR_OK ? admission_chain_validate(chain) : err;
+    TRY(admission_chain_mutate(chain, NULL, NULL));
+    return admission_chain_validate(chain);
 }
 
 enum err writing_admit(struct writing *writing, const struct admission_request *request)
@@ -115,7 +115,8 @@ enum err admission_write_mutate_new(
     }
     restore_identity(admission, &before, admission->object);
     chain->request.name = GET_TEXT(admission->object, Object.metadata.name);
-    return err != ERR_OK ? err : writing->tree.err;
+    TRY(err);
+    return writing->tree.err;
 }
 
 /* -- Changes by controllers -------------------------------------------------------------------- */
@@ -303,7 +304,6 @@ enum err admission_write_mutate_change(
     struct admission_request request =
         request_of(ADMISSION_UPDATE, admission->kind, admission->old);
     struct doc before;
-    enum err err;
 
     request.object = admission->object;
     request.old = admission->old;
@@ -320,11 +320,9 @@ enum err admission_write_mutate_change(
             schema_subresource_find(admission->kind, bytes_of_string(part));
     }
     before = *admission->object;
-    err = admission_chain_mutate(chain, NULL, NULL);
-    if (err == ERR_OK) {
-        admission_write_drop_reinjected(chain, &before, admission->object);
-    }
-    return err;
+    TRY(admission_chain_mutate(chain, NULL, NULL));
+    admission_write_drop_reinjected(chain, &before, admission->object);
+    return ERR_OK;
 }
 
 enum err admission_write_delete(struct writing *writing, const struct schema_kind *kind,

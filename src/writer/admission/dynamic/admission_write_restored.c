@@ -28,7 +28,9 @@ static struct doc without_repeated_items(struct tree *tree, const struct field_s
         places_add(&places, field_key_of_element(tree, shape, &before->elements[i]), i);
     }
     if (counts == NULL || tree->err != ERR_OK) {
-        tree->err = tree->err == ERR_OK ? ERR_NO_MEMORY : tree->err;
+        if (tree->err == ERR_OK) {
+            tree->err = ERR_NO_MEMORY;
+        }
         return *after;
     }
     FOR_EACH (item, before) {

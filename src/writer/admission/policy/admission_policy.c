@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 
 enum { MEMORY_MAX = 256 << 20 };
@@ -86,20 +87,15 @@ static enum err compile(struct admission_policy *policy, const struct cel_type *
     if (count + tree_count(conditions) > ADMISSION_POLICY_EXPRESSIONS_MAX) {
         return ERR_TOO_MANY;
     }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = admission_conditions_init(&policy->conditions, conditions, has_params, &policy->arena);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = admission_environment_init(&environment, object_type, has_params ? params_type : NULL,
-        GET_COUNT(spec, MutatingAdmissionPolicySpec.variables), &policy->arena);
+    TRY(err);
+    TRY(admission_conditions_init(&policy->conditions, conditions, has_params, &policy->arena));
+    TRY(admission_environment_init(&environment, object_type, has_params ? params_type : NULL,
+        GET_COUNT(spec, MutatingAdmissionPolicySpec.variables), &policy->arena));
     environment.has_initializers = HAS(spec, MutatingAdmissionPolicySpec.mutations);
-    for (enum policy_part part = 0; part < POLICY_PARTS && err == ERR_OK; part++) {
-        err = compile_part(policy, part, &environment);
+    for (enum policy_part part = 0; part < POLICY_PARTS; part++) {
+        TRY(compile_part(policy, part, &environment));
     }
-    return err;
+    return ERR_OK;
 }
 
 static void destroy_derived(struct object_derived *derived)

@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -98,7 +99,6 @@ enum err admission_policy_check_binding(const struct admission *admission)
                         &spec, KEY_OF(ValidatingAdmissionPolicyBindingSpec.paramRef));
     const struct object *stored = view_get(writing->source.view, &key);
     struct doc policy = doc_object();
-    enum err err = ERR_OK;
 
     if (reference == NULL ||
         (!is_changed(admission, FIELD(ValidatingAdmissionPolicyBinding.spec.paramRef)) &&
@@ -106,12 +106,9 @@ enum err admission_policy_check_binding(const struct admission *admission)
         return ERR_OK;
     }
     if (stored != NULL) {
-        err = object_doc_of(stored, kind, 0, writing->source.arena, &policy);
+        TRY(object_doc_of(stored, kind, 0, writing->source.arena, &policy));
     }
     access.verb = bytes_of_string(access.name.size > 0 ? "get" : "list");
-    if (err != ERR_OK) {
-        return err;
-    }
     if (!may_read(writing, GET(&policy, ValidatingAdmissionPolicy.spec.paramKind), access)) {
         issues_add(&writing->issues, ISSUE_FORBIDDEN, &at, NULL,
             "user %.*s does not have \"%.*s\" permission on the object referenced by paramRef",

@@ -105,7 +105,9 @@ static enum err fail_setup(const struct policy_call *call, const char *why)
 /* Merge `err` into `*result`, and return whether further policies should run. */
 static bool should_continue(const struct policy_call *call, enum err *result, enum err err)
 {
-    *result = err != ERR_OK ? err : *result;
+    if (err != ERR_OK) {
+        *result = err;
+    }
     return (err == ERR_OK || (err == ERR_FORBIDDEN && !call->is_mutating)) &&
            !meter_is_stopped(call->chain->writing->source.meter);
 }
@@ -144,7 +146,9 @@ static enum err run_with(
     }
     call->params_object = object;
     call->params = &params;
-    err = err == ERR_OK ? call->run(call) : err;
+    if (err == ERR_OK) {
+        err = call->run(call);
+    }
     call->params_object = NULL;
     call->params = NULL;
     return err;
@@ -186,7 +190,6 @@ static enum err run_binding(struct policy_call *call, const struct schema_kind *
     const struct object *object;
     bool is_found = false;
     struct object_key key;
-    enum err err = ERR_OK;
 
     if (kind == NULL || reference == NULL) {
         return call->run(call);
@@ -207,13 +210,12 @@ static enum err run_binding(struct policy_call *call, const struct schema_kind *
                                 "cluster-scoped resources");
     }
     if (key.name.size == 0) {
-        err = run_selected(call, kind, &key, &is_found);
+        TRY(run_selected(call, kind, &key, &is_found));
     } else if ((object = view_get(call->chain->writing->source.view, &key)) != NULL) {
         return run_with(call, kind, object);
     }
-    if (err != ERR_OK || is_found ||
-        !TEXT_IS(reference, ParamRef.parameterNotFoundAction, "Deny")) {
-        return err;
+    if (is_found || !TEXT_IS(reference, ParamRef.parameterNotFoundAction, "Deny")) {
+        return ERR_OK;
     }
     return fail_setup(
         call, "no params found for policy binding with `Deny` parameterNotFoundAction");
@@ -267,10 +269,12 @@ static void publish_annotations(struct policy_call *call)
 /* A takeover or a mirror can store a policy or binding that the API would refuse. */
 static enum err fail_uncompiled(struct policy_call *call)
 {
-    enum err problem =
-        call->policy->problem != ERR_OK ? call->policy->problem : call->binding->problem;
+    enum err problem = call->policy->problem;
     struct error why;
 
+    if (problem == ERR_OK) {
+        problem = call->binding->problem;
+    }
     if (call->policy->problem != ERR_OK) {
         call->binding = NULL;
     }
@@ -290,11 +294,10 @@ static enum err try_binding(struct policy_call *call, const struct object *store
 {
     const struct schema_kind *matched, *kind = NULL;
     struct error error;
-    enum err err = admission_match_test(&call->binding->match, call->chain, &matched);
 
-    if (err != ERR_OK || matched == NULL ||
-        (stored != NULL && admission_chain_is_suspended(call->chain, stored))) {
-        return err;
+    TRY(admission_match_test(&call->binding->match, call->chain, &matched));
+    if (matched == NULL || (stored != NULL && admission_chain_is_suspended(call->chain, stored))) {
+        return ERR_OK;
     }
     if (call->policy->problem != ERR_OK || call->binding->problem != ERR_OK) {
         return fail_uncompiled(call);
@@ -308,9 +311,10 @@ static enum err try_binding(struct policy_call *call, const struct object *store
 
 enum err admission_policy_dispatch_one(struct policy_call *call)
 {
-    enum err err = admission_match_test(&call->policy->match, call->chain, &call->resource);
+    enum err err = ERR_OK;
 
-    if (err == ERR_OK && call->resource != NULL) {
+    TRY(admission_match_test(&call->policy->match, call->chain, &call->resource));
+    if (call->resource != NULL) {
         err = try_binding(call, NULL);
         publish_annotations(call);
     }
@@ -328,7 +332,9 @@ static enum err compiled(
 
     if (derived == NULL) {
         err = object_doc_of(object, builtin_kind(kind), 0, &arena, &doc);
-        err = err == ERR_OK ? admission_policy_create_stored(&doc, &policy) : err;
+        if (err == ERR_OK) {
+            err = admission_policy_create_stored(&doc, &policy);
+        }
         if (err != ERR_OK) {
             return err == ERR_NO_MEMORY ? err : ERR_CORRUPT;
         }

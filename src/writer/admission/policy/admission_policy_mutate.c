@@ -5,6 +5,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/field_merge.h"
 #include "schema/patch_json.h"
@@ -85,16 +86,11 @@ static enum err run_mutation(const struct policy_call *call, uint32_t index, str
     struct admission_scope scope = admission_policy_scope(call, &subject);
     struct error error = {0};
     struct doc patch, patched;
-    enum err err = admission_chain_subject(call->chain, call->resource, &subject);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = admission_expression_evaluate_doc(
-        &call->policy->expressions[POLICY_MUTATIONS][index], &scope, &patch, out_why);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_chain_subject(call->chain, call->resource, &subject));
+    TRY(admission_expression_evaluate_doc(
+        &call->policy->expressions[POLICY_MUTATIONS][index], &scope, &patch, out_why));
     err = patch.type == DOC_ARRAY
               ? apply_patch(writing->source.arena, &subject, &patch, &patched, &error)
               : apply_configuration(&writing->tree, &subject, &patch, &patched, &error);
@@ -122,17 +118,14 @@ static enum err run(struct policy_call *call)
     struct admission_subject subject;
     struct bytes why = {0};
     bool is_match;
-    enum err err;
+    enum err err = ERR_OK;
 
     CHECK(call->binding != NULL);
     CHECK(call->chain->request.object != NULL);
     if (!admission_chain_is_due(call->chain, call->binding, call->params_object)) {
         return ERR_OK;
     }
-    err = admission_chain_subject(call->chain, call->resource, &subject);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(admission_chain_subject(call->chain, call->resource, &subject));
     if (admission_conditions_test(
             &policy->conditions, call->chain, &subject, call->params, &is_match, &why) != ERR_OK) {
         return fail(call, why);

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/field/field.h"
 
@@ -190,9 +191,7 @@ static enum err run(struct policy_call *call)
     bool is_match;
     enum err err = admission_chain_subject(call->chain, call->resource, &subject), annotated;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(err);
     if (admission_conditions_test(&call->policy->conditions, call->chain, &subject, call->params,
             &is_match, &why) != ERR_OK) {
         return act_on_error(call, 0, why);
@@ -203,7 +202,8 @@ static enum err run(struct policy_call *call)
     CHECK(call->binding != NULL);
     err = run_validations(call, &subject);
     annotated = run_annotations(call, &subject);
-    return err != ERR_OK ? err : annotated;
+    TRY(err);
+    return annotated;
 }
 
 enum err admission_policy_validate(struct admission_chain *chain)
