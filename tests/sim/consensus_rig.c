@@ -52,7 +52,9 @@ static void on_failed(void *data, enum err err, const char *text)
     struct consensus_rig *rig = data;
 
     CHECK(err != ERR_OK && text[0] != '\0');
-    rig->failure = rig->failure == ERR_OK ? err : rig->failure;
+    if (rig->failure == ERR_OK) {
+        rig->failure = err;
+    }
 }
 
 void consensus_rig_init(struct consensus_rig *rig, uint64_t id)

@@ -12,6 +12,7 @@
 #include "base/doc_json.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
 
@@ -155,16 +156,15 @@ enum err admission_rig_write(struct admission_rig *rig, const char *yaml)
         .before = view_get(rig->view, &key),
         .old = &old,
         .is_whole = rig->caller.is_controller};
-    enum err err;
 
     if (change.before == NULL) {
-        err = writing_create(&rig->writing, request.kind, &rig->object);
+        TRY(writing_create(&rig->writing, request.kind, &rig->object));
     } else {
         assert_int_equal(
             object_doc_of(change.before, request.kind, 0, &rig->crew.arena, &old), ERR_OK);
-        err = writing_change(&rig->writing, &change, &rig->object);
+        TRY(writing_change(&rig->writing, &change, &rig->object));
     }
-    return err == ERR_OK ? writing_encode(&rig->writing, &rig->command) : err;
+    return writing_encode(&rig->writing, &rig->command);
 }
 
 void admission_rig_assert_refused(struct admission_rig *rig, const char *yaml, const char *why)

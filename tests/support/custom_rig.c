@@ -9,6 +9,7 @@
 
 #include "base/auto.h"
 #include "base/doc_yaml.h"
+#include "base/try.h"
 #include "controllers/roster.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
@@ -72,7 +73,6 @@ enum err custom_rig_prepare(struct crew_rig *rig, const struct view *view, const
     const struct schema_kind *kind;
     struct writing writing;
     struct doc raw, doc;
-    enum err err;
 
     assert_int_equal(doc_yaml_decode(bytes_of_string(yaml), &arena, &raw, NULL), ERR_OK);
     kind = registry_kind_typed(view, tree_text(&raw, "apiVersion"), tree_text(&raw, "kind"));
@@ -81,17 +81,17 @@ enum err custom_rig_prepare(struct crew_rig *rig, const struct view *view, const
     }
     assert_int_equal(schema_decode(kind->object, &raw, &arena, &doc, NULL, NULL), ERR_OK);
     writing_init(&writing, &source);
-    err = write_object(&writing, kind, &doc, is_deletion);
-    return err == ERR_OK ? writing_encode(&writing, out_command) : err;
+    TRY(write_object(&writing, kind, &doc, is_deletion));
+    return writing_encode(&writing, out_command);
 }
 
 static enum err apply(struct crew_rig *rig, const char *yaml, bool is_deletion)
 {
     AUTO(buffer_deinit) struct buffer command = {.size_max = COMMAND_SIZE_MAX};
     AUTO(view_release) struct view *view = state_view(rig->state);
-    enum err err = custom_rig_prepare(rig, view, yaml, is_deletion, &command);
 
-    return err != ERR_OK || command.size == 0 ? err : crew_rig_apply(rig, buffer_bytes(&command));
+    TRY(custom_rig_prepare(rig, view, yaml, is_deletion, &command));
+    return command.size == 0 ? ERR_OK : crew_rig_apply(rig, buffer_bytes(&command));
 }
 
 enum err custom_rig_write(struct crew_rig *rig, const char *yaml)

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/env_posix.h"
+#include "base/try.h"
 #include "cli/arguments.h"
 #include "cli/migration/migration_command.h"
 
@@ -21,16 +22,11 @@ enum { ARENA_MAX = 1 << 30 };
 static enum err copy_objects(struct migration *migration)
 {
     struct etcd_keys keys;
-    enum err err = etcd_list(&migration->etcd, &migration->arena, &keys);
 
-    if (err == ERR_OK) {
-        err = cluster_copy_read(&migration->copy, &keys, &migration->error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = migration->ops->create_data(migration, migration_get(migration, "dataDir"));
-    return err == ERR_OK ? migration_report(migration, FINDING_BLOCKER) : err;
+    TRY(etcd_list(&migration->etcd, &migration->arena, &keys));
+    TRY(cluster_copy_read(&migration->copy, &keys, &migration->error));
+    TRY(migration->ops->create_data(migration, migration_get(migration, "dataDir")));
+    return migration_report(migration, FINDING_BLOCKER);
 }
 
 static enum err take_over(struct migration *migration)
@@ -42,30 +38,23 @@ static enum err take_over(struct migration *migration)
         .key = bytes_of_string(migration_get(migration, "key")),
         .host = "127.0.0.1",
         .accepts = TLS_ACCEPT(PKI_ROLE_ANONYMOUS)};
-    enum err err = json_client_open(
-        &migration->api, migration->env, migration_get(migration, "api"), &tls, &migration->error);
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(json_client_open(
+        &migration->api, migration->env, migration_get(migration, "api"), &tls, &migration->error));
     migration->copy = (struct cluster_copy){
         .env = migration->env, .client = migration->api.client, .findings = &migration->findings};
     authority_init(&migration->authority, cluster_id);
     migration_set(migration, "clusterID", migration->authority.cluster_name);
-    err = authority_make(migration->env, &migration->authority, &migration->error);
-    return err == ERR_OK ? copy_objects(migration) : err;
+    TRY(authority_make(migration->env, &migration->authority, &migration->error));
+    return copy_objects(migration);
 }
 
 static enum err run(struct migration *migration, migration_fn copy)
 {
-    enum err err = migration_read_json(migration, "progress.json", &migration->progress);
-
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = json_client_open(&migration->etcd, migration->env, migration_get(migration, "etcd"), NULL,
-        &migration->error);
-    return err == ERR_OK ? copy(migration) : err;
+    TRY(migration_read_json(migration, "progress.json", &migration->progress));
+    TRY(json_client_open(&migration->etcd, migration->env, migration_get(migration, "etcd"), NULL,
+        &migration->error));
+    return copy(migration);
 }
 
 int main(int argc, char **argv)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "history/replay/snapshots/snapshot_store.h"
 #include "log/archive_lmdb_read.h"
 #include "log/store_archiver.h"
@@ -232,7 +233,8 @@ static enum err flip_group(struct archive *archive, MDB_txn *txn, void *data)
     enum err err = archive_lmdb_group(archive, txn, *(uint64_t *)data, NULL, &view);
     struct archive_key key = archive_key_of(view.first_index);
 
-    return err == ERR_OK ? flip(archive, txn, archive->headers, archive_key_val(&key)) : err;
+    TRY(err);
+    return flip(archive, txn, archive->headers, archive_key_val(&key));
 }
 
 static enum err damage_entry(const struct past_log *log, void *data)
@@ -251,10 +253,10 @@ static enum err flip_snapshot(struct archive *archive, MDB_txn *txn, void *data)
 static enum err damage_base(const struct past_log *log, void *data)
 {
     struct snapshot_header head;
-    enum err err = snapshot_store_first(log, &head);
 
     (void)data;
-    return err == ERR_OK ? archive_lmdb_write(log->archive, flip_snapshot, &head.index) : err;
+    TRY(snapshot_store_first(log, &head));
+    return archive_lmdb_write(log->archive, flip_snapshot, &head.index);
 }
 
 static void await_scrub(int place)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who may read a past state, through /at, a resource version or a fork. */
+#include "base/try.h"
 #include "history/fork/fork_stream.h"
 #include "state/view_config.h"
 #include "support/api_rig_ops.h"
@@ -25,7 +26,8 @@ static enum err read_past(void *data, struct core_read_past *asked)
         core_past_read_done(asked, ERR_OK);
         return ERR_OK;
     }
-    return read_result != ERR_OK ? read_result : read_from_rig(data, asked);
+    TRY(read_result);
+    return read_from_rig(data, asked);
 }
 
 static int setup(void **cmocka_state)

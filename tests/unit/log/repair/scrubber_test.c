@@ -2,6 +2,7 @@
 #include "log/repair/scrubber.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "support/tome_rig.h"
 #include "unit/unit.h"
 
@@ -80,7 +81,8 @@ static enum err read_image(
     static const uint8_t chunk[ARCHIVE_IMAGE_CHUNK];
 
     (void)archive, (void)index, (void)offset;
-    return read_result == ERR_OK ? buffer_append(out_chunk, chunk, sizeof chunk) : read_result;
+    TRY(read_result);
+    return buffer_append(out_chunk, chunk, sizeof chunk);
 }
 
 /* Of three steps, the second repairs a record. */

@@ -2,6 +2,7 @@
 #include "schema/apply/client_side_apply.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/schema_decode.h"
@@ -35,8 +36,8 @@ static enum err apply(const char *manager, const char *managers, const char *las
 
     assert_int_equal(err, ERR_OK);
     result = (struct managed_fields_apply){0};
-    err = client_side_apply_merge(&input, &result, &error);
-    return err == ERR_OK ? client_side_apply_migrate(&input, &result, &error) : err;
+    TRY(client_side_apply_merge(&input, &result, &error));
+    return client_side_apply_migrate(&input, &result, &error);
 }
 
 static const char *managers(void)

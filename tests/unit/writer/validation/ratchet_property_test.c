@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/patch_merge.h"
 #include "schema/schema_decode.h"
@@ -104,7 +105,6 @@ static enum err attempt(struct admission_rig *rig, struct dice dice, const struc
     struct doc old;
     struct writing_change change = {
         .kind = kind, .old = &old, .is_whole = dice_below(&dice, 4) == 0};
-    enum err err;
 
     rig->caller.is_controller = change.is_whole;
     admission_rig_begin(rig);
@@ -114,8 +114,8 @@ static enum err attempt(struct admission_rig *rig, struct dice dice, const struc
     change.part = !change.is_whole && dice_below(&dice, 3) > 0 ? "status" : NULL;
     assert_int_equal(object_doc_of(change.before, kind, 0, &rig->crew.arena, &old), ERR_OK);
     rig->object = patch_randomly(rig, &dice, patch_randomly(rig, &dice, old));
-    err = writing_change(&rig->writing, &change, &rig->object);
-    return err == ERR_OK ? writing_encode(&rig->writing, &rig->command) : err;
+    TRY(writing_change(&rig->writing, &change, &rig->object));
+    return writing_encode(&rig->writing, &rig->command);
 }
 
 static void record(struct buffer *results, struct bytes bytes)

@@ -2,6 +2,7 @@
 #include "agent/images/children/image_child_linux.h"
 
 #include "base/auto.h"
+#include "base/try.h"
 #include "support/confinement/scripted_child.h"
 #include "unit/unit.h"
 
@@ -11,9 +12,9 @@ static enum err read_result(struct bytes bytes)
 {
     AUTO(scripted_child_deinit) struct scripted_child fake = scripted_child_of_bytes(bytes);
     struct child_message message;
-    enum err err = image_child_receive(&fake.child, &message, &error);
 
-    return err == ERR_OK ? image_child_read_result(&fake.child, &message, &error) : err;
+    TRY(image_child_receive(&fake.child, &message, &error));
+    return image_child_read_result(&fake.child, &message, &error);
 }
 
 TEST(an_invalid_result_is_refused)
