@@ -83,11 +83,17 @@ struct bytes places_key(struct tree *tree, const struct doc *value)
     uint8_t *copy;
 
     err = doc_json_encode(value, DOC_JSON_CANONICAL, &text);
-    copy = err == ERR_OK ? arena_copy(tree->arena, buffer_bytes(&text)) : NULL;
-    if (copy == NULL && tree->err == ERR_OK) {
-        tree->err = err == ERR_OK ? arena_refusal(tree->arena, text.size) : err;
+    if (err == ERR_OK) {
+        copy = arena_copy(tree->arena, buffer_bytes(&text));
+        if (copy != NULL) {
+            return bytes_of(copy, text.size);
+        }
+        err = arena_refusal(tree->arena, text.size);
     }
-    return copy == NULL ? bytes_of(NULL, 0) : bytes_of(copy, text.size);
+    if (tree->err == ERR_OK) {
+        tree->err = err;
+    }
+    return bytes_of(NULL, 0);
 }
 
 struct bytes places_key_of(struct tree *tree, const struct doc *element, const char *const *members)

@@ -28,33 +28,21 @@ static enum err create_cluster(struct server *server, struct error *error)
 {
     AUTO(authority_deinit) struct authority authority = {0};
     AUTO(buffer_deinit) struct buffer config = {.size_max = DATA_FILE_SIZE_MAX};
-    enum err err = config_keeper_encode_initial(
-        &server->options.cluster, server->options.service_cidr, &config, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err; /* Invalid flags must not leave a half-created cluster. */
-    }
+    /* Invalid flags must not leave a half-created cluster. */
+    TRY(config_keeper_encode_initial(
+        &server->options.cluster, server->options.service_cidr, &config, error));
     env_random(server->env, server->identity.cluster_id, sizeof server->identity.cluster_id);
     server->identity.server_id = FIRST_SERVER_ID;
     authority_init(&authority, server->identity.cluster_id);
     authority.life_ms = server->options.certificate_ms;
-    err = server->options.pki_dir != NULL
-              ? adopted_keys_load(server->env, server->options.pki_dir, &authority, error)
-              : authority_make(server->env, &authority, error);
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = cluster_traces_begin(server->env, server->options.dir, error);
-    if (err == ERR_OK) {
-        err = authority_save(server->env, server->options.dir, &authority, error);
-    }
-    if (err != ERR_OK) {
-        return err;
-    }
-    err = certificates_make_admin(server->env, server->options.dir, &authority, error);
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(server->options.pki_dir != NULL
+            ? adopted_keys_load(server->env, server->options.pki_dir, &authority, error)
+            : authority_make(server->env, &authority, error));
+    TRY(cluster_traces_begin(server->env, server->options.dir, error));
+    TRY(authority_save(server->env, server->options.dir, &authority, error));
+    TRY(certificates_make_admin(server->env, server->options.dir, &authority, error));
     err = store_set_identity(server->store, &server->identity);
     if (err != ERR_OK) {
         return error_set(error, err, "%s: cannot store the server's identity: %s",

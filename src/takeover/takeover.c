@@ -52,14 +52,14 @@ static enum err elect_first(struct migration *migration)
         migration->authority.cluster_name, migration->name, listen,
         migration_join_address(
             migration, migration_host(migration, bytes_of_string(listen)), api_port(migration)));
-    enum err err = etcd_create(&migration->etcd, FIRST_KEY, value, &value);
-    struct bytes rest = bytes_of_string(value), word;
+    struct bytes rest, word;
 
-    for (size_t i = 0;
-         err == ERR_OK && i < sizeof keys / sizeof keys[0] && text_next(&rest, ' ', &word); i++) {
+    TRY(etcd_create(&migration->etcd, FIRST_KEY, value, &value));
+    rest = bytes_of_string(value);
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0] && text_next(&rest, ' ', &word); i++) {
         migration_set(migration, keys[i], migration_format(migration, "%.*s", TEXT_OF(word)));
     }
-    return err == ERR_OK ? migration_save(migration, "takeover", "wait") : err;
+    return migration_save(migration, "takeover", "wait");
 }
 
 static bool does_first_serve(struct migration *migration)

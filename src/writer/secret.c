@@ -339,7 +339,10 @@ static void decrypt_value(struct visit *visit, struct bytes place, struct doc *v
         err = seal_decrypt(key, place, doc_bytes(value), &text);
         err = err == ERR_UNAUTHORIZED ? ERR_CORRUPT : err;
     }
-    visit->tree.err = err == ERR_OK ? read_text(&visit->tree, buffer_bytes(&text), value) : err;
+    if (err == ERR_OK) {
+        err = read_text(&visit->tree, buffer_bytes(&text), value);
+    }
+    visit->tree.err = err;
 }
 
 enum err secret_open_part(const struct secret_keys *keys, enum secret_part part,

@@ -239,9 +239,10 @@ static enum err register_driver(
         return err;
     }
     error->code = err;
-    return notify_status(&line, error) != ERR_OK && err == ERR_OK
-               ? error_set(error, ERR_IO, "cannot send the registration status to the sidecar")
-               : err;
+    if (notify_status(&line, error) != ERR_OK && err == ERR_OK) {
+        return error_set(error, ERR_IO, "cannot send the registration status to the sidecar");
+    }
+    return err;
 }
 
 static const char *type_of(const struct csi_driver *driver)

@@ -2,6 +2,7 @@
 #include "api/import/exchange_import.h"
 
 #include "api/answer.h"
+#include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
 #include "api/identity/exchange_account.h"
 #include "base/auto.h"
@@ -81,11 +82,7 @@ static bool add_objects(struct exchange *exchange, struct writing *writing)
     }
     exchange->doc = doc_object();
     SET_FIELD(&writing->tree, &exchange->doc, ImportResult.items, results);
-    if (err != ERR_OK || writing->tree.err != ERR_OK) {
-        exchange_fail_err(exchange, err != ERR_OK ? err : writing->tree.err);
-        return false;
-    }
-    return true;
+    return exchange_check(exchange, err) && exchange_check(exchange, writing->tree.err);
 }
 
 static void on_state_read(struct exchange *exchange)

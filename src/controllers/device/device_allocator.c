@@ -181,8 +181,8 @@ static enum err add_options(struct device_allocator *allocator)
             add_request(allocator, &allocator->claims[i], item);
         }
     }
-    return count > 0 && allocator->tree.err == ERR_OK ? load_devices(allocator)
-                                                      : allocator->tree.err;
+    TRY(allocator->tree.err);
+    return count > 0 ? load_devices(allocator) : ERR_OK;
 }
 
 enum err device_allocator_create(struct device_inventory *inventory, const struct object *pod,

@@ -180,8 +180,10 @@ enum err volume_binding_request(const struct reactor_input *input, struct reacti
         annotate(&tree, &metadata, VOLUME_CLAIM_SELECTED_NODE, doc_string(node));
     }
     SET_FIELD(&tree, &doc, PersistentVolumeClaim.metadata, metadata);
-    return tree.err != ERR_OK || doc_is_equal(&doc, &claim->doc)
-               ? tree.err
-               : reaction_decide(
-                     reaction, DECISION_UPDATE, builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), doc);
+    TRY(tree.err);
+    if (doc_is_equal(&doc, &claim->doc)) {
+        return ERR_OK;
+    }
+    return reaction_decide(
+        reaction, DECISION_UPDATE, builtin_kind(KIND_PERSISTENT_VOLUME_CLAIM), doc);
 }

@@ -265,9 +265,11 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         !text_is(bytes_of_string(phase), "Bound")) {
         object_edit_remove_finalizer(&pass.tree, &doc, ADMISSION_VOLUME_FINALIZER);
     }
-    return pass.tree.err != ERR_OK || doc_is_equal(&doc, &pass.volume)
-               ? pass.tree.err
-               : reaction_decide(out_reaction, DECISION_UPDATE, kind, doc);
+    TRY(pass.tree.err);
+    if (doc_is_equal(&doc, &pass.volume)) {
+        return ERR_OK;
+    }
+    return reaction_decide(out_reaction, DECISION_UPDATE, kind, doc);
 }
 
 const struct reactor volume_phase_reactor = {.name = "persistent-volume-controller",

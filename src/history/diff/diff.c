@@ -186,9 +186,13 @@ static struct diff_field *add_field(struct walk *walk, const struct step *step)
         diff->capacity = capacity;
     }
     err = write_path(step, &path);
-    copy = err == ERR_OK ? arena_copy(arena, buffer_bytes(&path)) : NULL;
+    if (err != ERR_OK) {
+        fail(walk, err);
+        return NULL;
+    }
+    copy = arena_copy(arena, buffer_bytes(&path));
     if (copy == NULL) {
-        fail(walk, err == ERR_OK ? arena_refusal(arena, path.size) : err);
+        fail(walk, arena_refusal(arena, path.size));
         return NULL;
     }
     CHECK(diff->count < diff->capacity);

@@ -207,7 +207,8 @@ static enum err attribute(void *data, const struct past_change *change)
         item->is_pending = is_new || item->authors.found < item->diff.count;
     }
     comparison->pending -= !item->is_pending;
-    return comparison->pending == 0 && tree->err == ERR_OK ? ERR_CANCELED : tree->err;
+    TRY(tree->err);
+    return comparison->pending == 0 ? ERR_CANCELED : ERR_OK;
 }
 
 /* -- The result -------------------------------------------------------------------------------- */

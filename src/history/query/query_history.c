@@ -72,9 +72,12 @@ static bool is_selected(struct history_listing *listing, const struct past_chang
     arena_reset(tree.arena);
     query.flags |= QUERY_WHOLE | QUERY_HUNKS;
     err = query_describe(&query, &tree, &listing->scratch, change, &item);
-    is_match = err == ERR_OK && item.type != DOC_NULL &&
-               change_search_matches(&tree, &item, history->text);
-    listing->tree->err = err != ERR_OK ? err : tree.err;
+    if (err != ERR_OK) {
+        listing->tree->err = err;
+        return false;
+    }
+    is_match = item.type != DOC_NULL && change_search_matches(&tree, &item, history->text);
+    listing->tree->err = tree.err;
     return is_match;
 }
 

@@ -136,14 +136,18 @@ enum err redaction_plan(struct redaction *redaction, struct error *error)
     return redaction_plan_again(redaction, error);
 }
 
+static enum err plan_again(struct redaction *redaction)
+{
+    TRY(scan_anew(redaction));
+    if (redaction->options.keeps_live) {
+        TRY(leave_out_live(redaction));
+    }
+    return order_entries(redaction);
+}
+
 enum err redaction_plan_again(struct redaction *redaction, struct error *error)
 {
-    enum err err = scan_anew(redaction);
-
-    if (err == ERR_OK && redaction->options.keeps_live) {
-        err = leave_out_live(redaction);
-    }
-    return explain(err == ERR_OK ? order_entries(redaction) : err, error);
+    return explain(plan_again(redaction), error);
 }
 
 static enum err select_former(struct redaction *redaction)

@@ -631,9 +631,11 @@ static enum err begin(struct checker *checker)
     if (floor.index <= 1 && (err == ERR_NOT_FOUND || head.index + NEAR >= from)) {
         return ERR_OK;
     }
-    return err == ERR_OK          ? replay_load_snapshot(checker->replay, log, &head)
-           : err == ERR_NOT_FOUND ? replay_load_image(checker->replay, log)
-                                  : err;
+    if (err == ERR_NOT_FOUND) {
+        return replay_load_image(checker->replay, log);
+    }
+    TRY(err);
+    return replay_load_snapshot(checker->replay, log, &head);
 }
 
 static enum err prepare(struct checker *checker)

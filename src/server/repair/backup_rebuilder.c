@@ -116,7 +116,10 @@ static void rebuild(struct env_job *job)
     enum err err = backup_store_open(rebuilder->options.env, &rebuilder->options.settings.store,
         &rebuilder->stop, &store, &rebuilder->error);
 
-    rebuilder->result = err == ERR_OK ? rebuild_from(rebuilder, store) : err;
+    if (err == ERR_OK) {
+        err = rebuild_from(rebuilder, store);
+    }
+    rebuilder->result = err;
 }
 
 static void schedule(struct backup_rebuilder *rebuilder, uint64_t delay_ms)

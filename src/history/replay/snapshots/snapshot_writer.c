@@ -380,7 +380,11 @@ enum err snapshot_writer_compress_log(
     enum err err = ops->shelf_find(archive, UINT64_MAX - 1, &last);
 
     *out_done = err == ERR_NOT_FOUND;
-    return err == ERR_OK ? ops->bundle(archive, last, out_done) : *out_done ? ERR_OK : err;
+    if (*out_done) {
+        return ERR_OK;
+    }
+    TRY(err);
+    return ops->bundle(archive, last, out_done);
 }
 
 void snapshot_writer_draft_deinit(struct snapshot_writer_draft *draft)

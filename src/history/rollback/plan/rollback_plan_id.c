@@ -18,24 +18,23 @@ static enum err hash_step(
     size_t count = rollback->fork_changes != NULL ? 1 : 2;
     struct tree *tree = &rollback->tree;
     struct object_key_bytes key;
-    enum err err = object_key_encode(&step->key, &key);
 
-    for (size_t i = 0; err == ERR_OK && i < count; i++) {
+    TRY(object_key_encode(&step->key, &key));
+    for (size_t i = 0; i < count; i++) {
         /* Skip the current document of an undelete step, so that the ID does not depend on whether
          * the object has been garbage-collected yet. */
         if (documents[i]->type == DOC_OBJECT && (i > 0 || step->verb != ROLLBACK_UNDELETE)) {
             struct doc fields = rollback_restorable_fields(tree, step->kind, documents[i]);
-            err = tree->err == ERR_OK ? doc_json_encode(&fields, DOC_JSON_CANONICAL, &text)
-                                      : tree->err;
+
+            TRY(tree->err);
+            TRY(doc_json_encode(&fields, DOC_JSON_CANONICAL, &text));
         }
     }
-    if (err == ERR_OK) {
-        struct bytes parts[] = {bytes_of(hash, SHA256_SIZE),
-            bytes_of_string(rollback_verb_name(step->verb)), object_key_bytes_of(&key),
-            buffer_bytes(&text)};
-        sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
-    }
-    return err;
+    sha256_of_parts((struct bytes[]){bytes_of(hash, SHA256_SIZE),
+                        bytes_of_string(rollback_verb_name(step->verb)), object_key_bytes_of(&key),
+                        buffer_bytes(&text)},
+        4, hash);
+    return ERR_OK;
 }
 
 static enum err hash_changes(const struct doc *changes, uint8_t hash[SHA256_SIZE])

@@ -16,7 +16,9 @@ static struct doc format_usage(struct tree *tree, const struct doc *quota, bool 
     AUTO(buffer_deinit) struct buffer text = {.size_max = CELL_SIZE_MAX};
 
     if (order == NULL) {
-        tree->err = count > 0 && tree->err == ERR_OK ? ERR_NO_MEMORY : tree->err;
+        if (count > 0 && tree->err == ERR_OK) {
+            tree->err = ERR_NO_MEMORY;
+        }
         return doc_text("");
     }
     doc_members_sort(hard->members, count, order);

@@ -189,9 +189,9 @@ static enum err run(struct policy_call *call)
     struct admission_subject subject;
     struct bytes why;
     bool is_match;
-    enum err err = admission_chain_subject(call->chain, call->resource, &subject), annotated;
+    enum err err, annotated;
 
-    TRY(err);
+    TRY(admission_chain_subject(call->chain, call->resource, &subject));
     if (admission_conditions_test(&call->policy->conditions, call->chain, &subject, call->params,
             &is_match, &why) != ERR_OK) {
         return act_on_error(call, 0, why);
