@@ -399,6 +399,27 @@ def language(tree):
         yield from source.findings(typedef, "no typedef of a {}")
         yield from source.findings(jump, "goto {}: the one label is fail")
 
+
+# `err == ERR_OK ? next() : err` and its inverse, with or without further clauses. Choosing an error
+# code, as in `err != ERR_OK ? err : ERR_NOT_FOUND`, is not a chain.
+ERROR_CHAIN = re.compile(r"""
+    (?<![\w.>*]) ([\w.>*-]+) \s+
+    (?: == \s+ ERR_OK (?:\s+ && [^;?{]*)? \s+ \? (?!\s+ ERR_\w+ \s+ :) [^;]*? : \s+ \1 [;,)}]
+      | != \s+ ERR_OK (?:\s+ \|\| [^;?{]*)? \s+ \? \s+ \1 \s+ : (?!\s+ ERR_\w+ [;,)}]))""",
+                         re.VERBOSE)
+
+
+@rule
+def error_chains(tree):
+    """Errors are passed on by an early return, except in files that predate the linters."""
+    listed = "tests/lint/before.txt"
+    before = set(tree.source(listed).lines if listed in tree.names else [])
+    for source in tree.c_files():
+        if source.path not in before and "= ERR_OK" in source.text:
+            yield from source.findings(
+                ERROR_CHAIN, "a conditional expression passes on {}: use TRY or an if statement")
+
+
 def functions(source):
     """Yield (first line, line count, name) of each function definition (Linux braces)."""
     lines = source.code.split("\n")

@@ -195,6 +195,10 @@ BAD = [
     ("language", "src/log/new.c", "    goto again;\n", "goto again"),
     ("language", "src/log/new.c", "assert(x);\n", "assert()"),
     ("language", "src/log/new.c", "strcpy(x, y);\n", "strcpy()"),
+    ("error-chains", "src/log/new.c", "err = err == ERR_OK ? f(a ? b : c) : err;\n", "on err"),
+    ("error-chains", "src/log/new.c", "return code != ERR_OK\n    ? code\n    : f();\n", "on code"),
+    ("error-chains", "src/log/new.c", "g(a->err == ERR_OK && b ? f() : a->err);\n", "on a->err"),
+    ("error-chains", "tests/new.c", "return a.err != ERR_OK || b ? a.err : f();\n", "on a.err"),
     ("sizes", "src/log/new.c", "int x;\n" * 801, "801 lines"),
     ("sizes", "src/log/new.h", "int x;\n" * 301, "301 lines"),
     ("sizes", "src/log/new.c", LONG_FUNCTION, "long_one() has 71 lines"),
@@ -291,6 +295,19 @@ class Rules(unittest.TestCase):
 
     def test_each_rule_has_a_bad_sample(self):
         self.assertEqual(set(tidy.RULES) - {bad[0] for bad in BAD}, set())
+
+    def test_other_conditional_expressions_are_not_error_chains(self):
+        for line in ("return err == ERR_OK ? err : error_set(error, err, x);",
+                     "fail(err != ERR_OK ? err : ERR_NO_MEMORY);",
+                     "return err == ERR_OK ? ERR_NOT_FOUND : err;",
+                     "text = err == ERR_OK ? name : err_text(err);"):
+            with self.subTest(line=line):
+                self.assertEqual(findings("error-chains", {"src/log/new.c": line})[0], [])
+
+    def test_files_that_predate_the_linters_may_have_error_chains(self):
+        files = {"src/log/old.c": "return err == ERR_OK ? f() : err;\n",
+                 "tests/lint/before.txt": "src/log/old.c\n"}
+        self.assertEqual(findings("error-chains", files)[0], [])
 
     def test_an_exception_excuses_only_the_number_it_names(self):
         one, two = "x = fork();\n", "x = fork();\ny = fork();\n"
