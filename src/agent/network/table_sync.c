@@ -89,8 +89,8 @@ static void step(void *data);
 
 static void fail(struct table_sync *keeper, const char *text)
 {
-    uint64_t pause_ms = backoff_jitter(
-        keeper->options.env, backoff_exact(PAUSE_FIRST_MS, PAUSE_MAX_MS, keeper->failures++));
+    /* Without jitter, because the number of failures decides when the health ports fail. */
+    uint64_t pause_ms = backoff_exact(PAUSE_FIRST_MS, PAUSE_MAX_MS, keeper->failures++);
 
     trace(TRACE_WARNING, "balancer", "%s; retrying in %u ms", text, (unsigned)pause_ms);
     (void)error_set(&keeper->failure, ERR_IO, "%s", text);

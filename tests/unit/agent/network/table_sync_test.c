@@ -405,9 +405,9 @@ TEST(the_fifth_failure_in_a_row_is_lasting)
     advance(&held_rig, ERR_OK, 10);
     for (unsigned i = 0; i < 5; i++) {
         assert_false(table_sync_is_failing(held_rig.rig.keeper));
-        advance(&held_rig, ERR_IO, (500U << i) - 10);
+        advance(&held_rig, ERR_IO, (1000U << i) - 10);
         assert_null(held.on_answered);
-        advance(&held_rig, ERR_OK, (500U << i) + 20);
+        advance(&held_rig, ERR_OK, 20);
         assert_non_null(held.on_answered);
     }
     assert_true(table_sync_is_failing(held_rig.rig.keeper));
