@@ -213,11 +213,24 @@ static void report_item(const struct reporter *reporter)
     report_kind(reporter);
 }
 
+/* The API has no code for this. The phrases are those of kube-apiserver, which we keep. */
+static bool is_out_of_range(struct bytes message)
+{
+    static const char *const phrases[] = {
+        "is not in the valid range", "does not match the current range"};
+
+    for (size_t i = 0; message.size > 0 && i < sizeof phrases / sizeof phrases[0]; i++) {
+        if (memmem(message.base, message.size, phrases[i], strlen(phrases[i])) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void report_refusal(const struct reporter *reporter)
 {
     struct bytes message = GET_TEXT(&reporter->item->result, ImportItem.message);
-    bool is_address = reporter->item->builtin == KIND_SERVICE && message.size > 0 &&
-                      memmem(message.base, message.size, "range", strlen("range")) != NULL;
+    bool is_address = reporter->item->builtin == KIND_SERVICE && is_out_of_range(message);
 
     add_line(reporter, &reporter->report->refused,
         text_format(reporter->arena, "%.*s%s", TEXT_OF(message),

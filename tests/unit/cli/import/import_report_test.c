@@ -51,3 +51,28 @@ TEST(a_field_that_all_nodes_refuse_is_reported)
     yaml_doc_assert(&report.differences, "['pod/pod -n shop: nodes refuse schedulingGroup: "
                                          "scheduling groups are not supported']");
 }
+
+static void assert_refusal(const char *result, const char *expected)
+{
+    AUTO(import_plan_deinit) struct import_plan plan = {0};
+    const struct doc *objects = yaml_doc("[" OBJECT("v1", "Service", "orange", SHOP, "") "]");
+    struct import_report report;
+
+    assert_int_equal(
+        import_plan_init(&plan, objects, bytes_of(NULL, 0), seed, yaml_doc_arena()), ERR_OK);
+    plan.order[0]->result = *yaml_doc("%s", result);
+    import_report_make(&plan, &report);
+    yaml_doc_assert(&report.refused, expected);
+}
+
+TEST(only_a_port_or_address_outside_the_range_gets_advice)
+{
+    assert_refusal("{outcome: refused, message: orange exceeds a quota}",
+        "['service/orange -n shop: orange exceeds a quota']");
+    assert_refusal("{outcome: refused, message: provided port is not in the valid range}",
+        "[\"service/orange -n shop: provided port is not in the valid range (give reckon the "
+        "source's Service CIDR and NodePort range)\"]");
+    assert_refusal("{outcome: refused, message: it does not match the current range}",
+        "[\"service/orange -n shop: it does not match the current range (give reckon the "
+        "source's Service CIDR and NodePort range)\"]");
+}
