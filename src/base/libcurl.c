@@ -36,6 +36,36 @@ void libcurl_set_proxy(const struct libcurl *lib, CURL *curl, struct bytes url)
     }
 }
 
+static CURLSH *create_cache(const struct libcurl *lib)
+{
+    static const curl_lock_data parts[] = {
+        CURL_LOCK_DATA_CONNECT, CURL_LOCK_DATA_SSL_SESSION, CURL_LOCK_DATA_DNS};
+    CURLSH *cache = lib->curl_share_init();
+
+    for (size_t i = 0; cache != NULL && i < sizeof parts / sizeof parts[0]; i++) {
+        /* A part that is not shared only costs time. */
+        (void)lib->curl_share_setopt(cache, CURLSHOPT_SHARE, parts[i]);
+    }
+    return cache;
+}
+
+CURLcode libcurl_perform(const struct libcurl *lib, CURL **curl, CURLSH **cache)
+{
+    CURL *copy;
+
+    if (*cache == NULL) {
+        *cache = create_cache(lib);
+    }
+    copy = *cache != NULL ? lib->curl_easy_duphandle(*curl) : NULL;
+    if (copy == NULL) {
+        return CURLE_OUT_OF_MEMORY;
+    }
+    lib->curl_easy_cleanup(*curl);
+    *curl = copy;
+    (void)lib->curl_easy_setopt(copy, CURLOPT_SHARE, *cache);
+    return lib->curl_easy_perform(copy);
+}
+
 size_t libcurl_write_to_buffer(char *base, size_t size, size_t count, void *buffer)
 {
     return buffer == NULL || buffer_append(buffer, base, size * count) == ERR_OK ? size * count : 0;

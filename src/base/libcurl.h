@@ -28,6 +28,12 @@ MUST_USE enum err libcurl_load(struct libcurl *out_lib, struct error *error);
 /* Make a handle use the proxy that env_proxy_choose() gives for `url`. */
 void libcurl_set_proxy(const struct libcurl *lib, CURL *curl, struct bytes url);
 
+/* Use this instead of curl_easy_perform() if a handle serves several requests. It first replaces
+ * `*curl` with a copy, because libcurl 7.88 uses freed memory if a later response on a handle
+ * starts with a continuation line. `*cache`, NULL at first, keeps the connections, TLS sessions and
+ * DNS results. Call curl_share_cleanup() on it after curl_easy_cleanup(). */
+CURLcode libcurl_perform(const struct libcurl *lib, CURL **curl, CURLSH **cache);
+
 /* A CURLOPT_WRITEFUNCTION that appends to a struct buffer. With NULL it discards the data. */
 size_t libcurl_write_to_buffer(char *base, size_t size, size_t count, void *buffer);
 

@@ -40,6 +40,7 @@ struct registry {
     struct tls_files own_tls; /* Empty in a clone. */
     const struct tls_files *tls;
     CURL *curl;
+    CURLSH *connections;
     bool has_warned;
     bool is_plain;                          /* HTTP without TLS. */
     struct buffer header;                   /* "Authorization: ...", with a NUL; empty at first. */
@@ -194,6 +195,7 @@ void registry_destroy(struct registry **registry)
         return;
     }
     old->lib.curl_easy_cleanup(old->curl);
+    (void)old->lib.curl_share_cleanup(old->connections);
     old->lib.curl_global_cleanup();
     buffer_deinit(&old->header);
     buffer_deinit(&old->own_tls.ca);
@@ -403,7 +405,7 @@ static enum err perform(struct registry *registry, struct exchange *exchange, st
     exchange->sink_err = ERR_OK;
     exchange->has_begun = false;
     (void)registry->lib.curl_easy_setopt(registry->curl, CURLOPT_ERRORBUFFER, why);
-    code = registry->lib.curl_easy_perform(registry->curl);
+    code = libcurl_perform(&registry->lib, &registry->curl, &registry->connections);
     (void)registry->lib.curl_easy_setopt(registry->curl, CURLOPT_ERRORBUFFER, NULL);
     if (exchange->sink_err != ERR_OK) {
         return error_set(error, exchange->sink_err, "%s: %s", registry->scheme_host,

@@ -44,7 +44,8 @@ struct s3 {
     struct backup_store store;
     struct libcurl lib;
     bool is_loaded;
-    CURL *curl;   /* Keeps the connection between requests. */
+    CURL *curl;
+    CURLSH *connections;
     CURLM *timer; /* An empty multi handle, polled only to sleep. */
     const char *scheme;
     struct s3_location location;
@@ -245,7 +246,7 @@ static CURLcode perform(
     s3->transport_error[0] = s3->region_hint[0] = '\0';
     if (add_headers(s3, request, path, credentials, &headers)) {
         (void)s3->lib.curl_easy_setopt(s3->curl, CURLOPT_HTTPHEADER, headers);
-        code = s3->lib.curl_easy_perform(s3->curl);
+        code = libcurl_perform(&s3->lib, &s3->curl, &s3->connections);
     }
     s3->lib.curl_slist_free_all(headers);
     return code;
@@ -583,6 +584,7 @@ static void close_s3(struct backup_store *store)
 
     if (s3->is_loaded) {
         s3->lib.curl_easy_cleanup(s3->curl);
+        (void)s3->lib.curl_share_cleanup(s3->connections);
         (void)s3->lib.curl_multi_cleanup(s3->timer);
         s3->lib.curl_global_cleanup();
     }

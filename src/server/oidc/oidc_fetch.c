@@ -84,35 +84,9 @@ static enum err read_discovery(const struct oidc_fetch *fetch, struct bytes json
     return ERR_OK;
 }
 
-/* Follow the discovery document at `*url` to the keys. `*url` ends as the last URL tried. */
-static enum err discover_keys(struct oidc_fetch *fetch, CURL *curl, struct arena *arena,
-    struct bytes *url, struct jws_keys **out_keys, struct error *error)
-{
-    AUTO(buffer_deinit) struct buffer body = {.size_max = JWS_KEYS_SIZE_MAX};
-
-    TRY(get(fetch->lib, curl, *url, &body, error));
-    TRY(read_discovery(fetch, buffer_bytes(&body), arena, url, error));
-    TRY(get(fetch->lib, curl, *url, &body, error));
-    return jws_keys_parse(buffer_bytes(&body), out_keys, error);
-}
-
-static enum err download(
-    struct oidc_fetch *fetch, CURL *curl, struct jws_keys **out_keys, struct error *error)
-{
-    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-    struct bytes url;
-    enum err err;
-
-    url = text_format(&arena, "%.*s", TEXT_OF(fetch->discovery_url));
-    if (!prepare(fetch, curl, &arena)) {
-        return error_set(error, ERR_UNSUPPORTED, "libcurl lacks the TLS options that are needed");
-    }
-    err = discover_keys(fetch, curl, &arena, &url, out_keys, error);
-    error_prefix(error, "%.*s", TEXT_OF(url));
-    return err;
-}
-
-enum err oidc_fetch_keys(struct oidc_fetch *fetch, struct jws_keys **out_keys, struct error *error)
+/* Each request has its own handle: see libcurl_perform(). */
+static enum err download(struct oidc_fetch *fetch, struct arena *arena, struct bytes url,
+    struct buffer *body, struct error *error)
 {
     CURL *curl = fetch->lib->curl_easy_init();
     enum err err;
@@ -120,8 +94,32 @@ enum err oidc_fetch_keys(struct oidc_fetch *fetch, struct jws_keys **out_keys, s
     if (curl == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    err = download(fetch, curl, out_keys, error);
+    err = prepare(fetch, curl, arena)
+              ? get(fetch->lib, curl, url, body, error)
+              : error_set(error, ERR_UNSUPPORTED, "libcurl lacks the TLS options that are needed");
     fetch->lib->curl_easy_cleanup(curl);
+    return err;
+}
+
+/* Follow the discovery document at `*url` to the keys. `*url` ends as the last URL tried. */
+static enum err discover_keys(struct oidc_fetch *fetch, struct arena *arena, struct bytes *url,
+    struct jws_keys **out_keys, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = JWS_KEYS_SIZE_MAX};
+
+    TRY(download(fetch, arena, *url, &body, error));
+    TRY(read_discovery(fetch, buffer_bytes(&body), arena, url, error));
+    TRY(download(fetch, arena, *url, &body, error));
+    return jws_keys_parse(buffer_bytes(&body), out_keys, error);
+}
+
+enum err oidc_fetch_keys(struct oidc_fetch *fetch, struct jws_keys **out_keys, struct error *error)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct bytes url = text_format(&arena, "%.*s", TEXT_OF(fetch->discovery_url));
+    enum err err = discover_keys(fetch, &arena, &url, out_keys, error);
+
+    error_prefix(error, "%.*s", TEXT_OF(url));
     return err;
 }
 

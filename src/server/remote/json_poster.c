@@ -11,8 +11,10 @@ enum { ARENA_MAX = 64 << 20, CONNECT_SECONDS = 10 };
 void json_poster_disconnect(struct json_poster *poster)
 {
     poster->lib.curl_easy_cleanup(poster->curl);
+    (void)poster->lib.curl_share_cleanup(poster->connections);
     poster->lib.curl_slist_free_all(poster->headers);
     poster->curl = NULL;
+    poster->connections = NULL;
     poster->headers = NULL;
 }
 
@@ -121,7 +123,7 @@ enum err json_poster_post(struct json_poster *poster, struct json_post *post, st
         poster->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)post->body.size);
     (void)lib->curl_easy_setopt(poster->curl, CURLOPT_POSTFIELDS, post->body.base);
     poster->why[0] = '\0';
-    code = lib->curl_easy_perform(poster->curl);
+    code = libcurl_perform(lib, &poster->curl, &poster->connections);
     (void)lib->curl_easy_getinfo(poster->curl, CURLINFO_RESPONSE_CODE, &post->status);
     (void)lib->curl_easy_getinfo(poster->curl, CURLINFO_RETRY_AFTER, &post->retry_after_s);
     post->is_reset = code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR ||

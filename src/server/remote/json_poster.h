@@ -25,6 +25,7 @@ struct json_poster {
     unsigned timeout_s;
     struct libcurl lib;
     CURL *curl; /* NULL: the kubeconfig has to be read. */
+    CURLSH *connections;
     struct curl_slist *headers;
     uint64_t loaded_ms;
     char why[CURL_ERROR_SIZE];
