@@ -31,8 +31,9 @@ enum confinement_step {
     CONFINEMENT_SECCOMP = 1 << 3,
 };
 
-/* A file or directory that stays visible under its absolute path, without the mounts below it.
- * A read-only file is a copy that every user may read. List a directory before its contents. */
+/* A file or directory that stays visible under its absolute path, without the mounts below it
+ * unless the kernel insists on them. A read-only file of up to 16 MiB is a copy that every user may
+ * read. List a directory before its contents. */
 struct confinement_path {
     const char *path;
     bool is_writable;

@@ -116,6 +116,7 @@ static enum err allow_network(scmp_filter_ctx filter, struct error *error)
         {SOCK_STREAM, 0}, {SOCK_STREAM, IPPROTO_TCP}, {SOCK_DGRAM, 0}, {SOCK_DGRAM, IPPROTO_UDP}};
     const uint64_t type_mask = INT_MASK & ~(uint64_t)(SOCK_CLOEXEC | SOCK_NONBLOCK);
     const struct limited_call stream_pair = {SCMP_SYS(socketpair), 1, type_mask, SOCK_STREAM};
+    const struct limited_call interface_index = {SCMP_SYS(ioctl), 1, INT_MASK, SIOCGIFINDEX};
 
     for (size_t i = 0; i < COUNT(families) * COUNT(kinds); i++) {
         const int *kind = kinds[i % COUNT(kinds)];
@@ -128,6 +129,8 @@ static enum err allow_network(scmp_filter_ctx filter, struct error *error)
     }
     /* libcurl's resolver needs one. A connected stream socket cannot be connected again. */
     TRY(allow_limited(filter, &stream_pair, error));
+    /* For a link-local address, such as that of the nameserver fe80::1%eth0. */
+    TRY(allow_limited(filter, &interface_index, error));
     return allow_all(filter, network_calls, COUNT(network_calls), error);
 }
 

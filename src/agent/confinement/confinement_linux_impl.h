@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The steps of confinement_enter() that have a file of their own. Each returns ERR_UNSUPPORTED if
- * it is forbidden and has changed nothing.
+ * it is forbidden. The process then still sees the confinement's paths, but /proc may be hidden.
  */
 #ifndef AGENT_CONFINEMENT_CONFINEMENT_LINUX_IMPL_H
 #define AGENT_CONFINEMENT_CONFINEMENT_LINUX_IMPL_H

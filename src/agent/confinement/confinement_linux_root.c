@@ -19,6 +19,11 @@
 #define COPY_SIZE_MAX (16U << 20)
 #define INERT (MS_NOSUID | MS_NODEV | MS_NOEXEC)
 
+static enum err mount_failed(const char *what, const char *path, struct error *error)
+{
+    return confinement_is_forbidden(errno) ? ERR_UNSUPPORTED : folder_fail(error, what, path);
+}
+
 /* Create what is missing of `target`. Every user may search the directories. */
 static enum err make_mount_point(char *target, bool is_directory, struct error *error)
 {
@@ -30,11 +35,13 @@ static enum err make_mount_point(char *target, bool is_directory, struct error *
         }
         *slash = '/';
     }
-    if (folder_has(target) ||
-        (is_directory ? mkdir(target, 0755) : mknod(target, S_IFREG | 0644, 0)) == 0) {
+    if (folder_has(target)) {
         return ERR_OK;
     }
-    return folder_fail(error, "create", target);
+    if (!is_directory) {
+        return folder_write(target, bytes_of_string(""), 0644, false, error);
+    }
+    return mkdir(target, 0755) == 0 ? ERR_OK : folder_fail(error, "create", target);
 }
 
 /* A copy is readable without root. And a file that is itself a bind mount, as in a container,
@@ -45,6 +52,13 @@ static enum err copy_file(const char *path, struct error *error)
 
     TRY(folder_read(path, &content, error));
     return folder_write(COPY, buffer_bytes(&content), 0644, false, error);
+}
+
+/* A user namespace must not uncover what its parent has mounted below a directory. */
+static bool bind_mount(const char *source, const char *target)
+{
+    return mount(source, target, NULL, MS_BIND, NULL) == 0 ||
+           (errno == EINVAL && mount(source, target, NULL, MS_BIND | MS_REC, NULL) == 0);
 }
 
 static enum err bind_path(const struct confinement_path *one, struct error *error)
@@ -62,15 +76,15 @@ static enum err bind_path(const struct confinement_path *one, struct error *erro
     }
     TRY(folder_path(target, error, STAGE "%s", one->path));
     TRY(make_mount_point(target, S_ISDIR(status.st_mode), error));
-    is_copied = S_ISREG(status.st_mode) && !one->is_writable;
+    is_copied = S_ISREG(status.st_mode) && !one->is_writable && status.st_size <= COPY_SIZE_MAX;
     if (is_copied) {
         TRY(copy_file(one->path, error));
     }
-    if (mount(is_copied ? COPY : one->path, target, NULL, MS_BIND, NULL) != 0 ||
-        mount(NULL, target, NULL, flags, NULL) != 0 || (is_copied && unlink(COPY) != 0)) {
-        return folder_fail(error, "mount", one->path);
+    if (!bind_mount(is_copied ? COPY : one->path, target) ||
+        mount(NULL, target, NULL, flags, NULL) != 0) {
+        return mount_failed("mount", one->path, error);
     }
-    return ERR_OK;
+    return !is_copied || unlink(COPY) == 0 ? ERR_OK : folder_fail(error, "remove", COPY);
 }
 
 /* Detaching the old root releases this namespace's copies of the pods' volumes. An initramfs cannot
@@ -79,11 +93,11 @@ static enum err enter_stage(struct error *error)
 {
     if (mount(NULL, STAGE, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | INERT, NULL) != 0 ||
         chdir(STAGE) != 0) {
-        return folder_fail(error, "enter", "the new root");
+        return mount_failed("enter", "the new root", error);
     }
     if ((syscall(SYS_pivot_root, ".", ".") == 0 ? umount2(".", MNT_DETACH) : chroot(".")) != 0 ||
         chdir("/") != 0) {
-        return folder_fail(error, "enter", "the new root");
+        return mount_failed("enter", "the new root", error);
     }
     return ERR_OK;
 }
@@ -103,11 +117,10 @@ enum err confinement_change_root(const struct confinement *confinement, struct e
 
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
         mount("tmpfs", STAGE, "tmpfs", INERT, "mode=0755") != 0) {
-        return confinement_is_forbidden(errno) ? ERR_UNSUPPORTED
-                                               : folder_fail(error, "create", "a mount namespace");
+        return mount_failed("create", "a mount namespace", error);
     }
     mask = umask(0);
     err = build_root(confinement, error);
     (void)umask(mask);
-    return err == ERR_UNSUPPORTED ? ERR_IO : err;
+    return err;
 }

@@ -8,7 +8,9 @@
 #include "base/trace.h"
 
 static const struct confinement_path resolver_files[] = {
-    {.path = "/etc/hosts", .is_optional = true}, {.path = "/etc/resolv.conf", .is_optional = true}};
+    {.path = "/etc/hosts", .is_optional = true}, {.path = "/etc/resolv.conf", .is_optional = true},
+    {.path = "/etc/host.conf", .is_optional = true},
+    {.path = "/etc/gai.conf", .is_optional = true}};
 
 const struct confinement probe_service_confinement = {.paths = resolver_files,
     .path_count = sizeof resolver_files / sizeof resolver_files[0],

@@ -53,7 +53,7 @@ enum registry_child_setting {
 int registry_child_run(void);
 
 /* The child sees the files for name resolution and the system's CAs. The paths are in `arena`.
- * Makes SSL_CERT_FILE absolute. */
+ * Sets SSL_CERT_FILE and SSL_CERT_DIR to absolute paths. */
 struct confinement registry_child_confinement(struct arena *arena);
 
 #endif

@@ -148,9 +148,31 @@ static struct bytes variable(const char *name)
     return bytes_of_string(value != NULL ? value : "");
 }
 
+/* OpenSSL's default directory is a link to /etc/ssl/certs, and the new root lacks that link. */
+static void add_openssl_directories(struct path_list *list)
+{
+    struct bytes rest = variable("SSL_CERT_DIR"), part, absolute = {0};
+
+    if (rest.size == 0) {
+        rest = bytes_of_string(ca_directories[0]);
+    }
+    while (text_next(&rest, ':', &part)) {
+        const char *path = make_absolute(list->arena, part);
+
+        if (path == NULL) {
+            continue;
+        }
+        if (find_listed(list, path) == NULL) {
+            add(list, path, S_IFDIR);
+        }
+        absolute = text_format(
+            list->arena, "%.*s%s%s", TEXT_OF(absolute), absolute.size > 0 ? ":" : "", path);
+    }
+    CHECK(absolute.size == 0 || setenv("SSL_CERT_DIR", (const char *)absolute.base, 1) == 0);
+}
+
 static void add_ca_directories(struct path_list *list)
 {
-    struct bytes rest = variable("SSL_CERT_DIR"), part;
     size_t first, end;
 
     for (size_t i = 0; i < COUNT(ca_stores); i++) {
@@ -160,13 +182,7 @@ static void add_ca_directories(struct path_list *list)
     for (size_t i = 0; i < COUNT(ca_directories); i++) {
         add(list, ca_directories[i], S_IFDIR);
     }
-    while (text_next(&rest, ':', &part)) {
-        const char *path = make_absolute(list->arena, part);
-
-        if (path != NULL && find_listed(list, path) == NULL) {
-            add(list, path, S_IFDIR);
-        }
-    }
+    add_openssl_directories(list);
     end = list->count;
     for (size_t i = first; i < end; i++) {
         list->directory = list->paths[i].path;

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
+#include <net/if.h>
 #include <netinet/in.h>
 #include <pthread.h>
+#include <sched.h>
 #include <seccomp.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -55,7 +58,7 @@ static bool uses_the_network(void)
            socket(AF_UNIX, SOCK_STREAM, 0) < 0 && socket(AF_NETLINK, SOCK_DGRAM, 0) < 0 &&
            socket(AF_INET, SOCK_STREAM, IPPROTO_MPTCP) < 0 && open(shown_file, O_RDONLY) >= 0 &&
            open(shown_file, O_WRONLY) < 0 && pthread_create(&thread, NULL, do_nothing, NULL) == 0 &&
-           pthread_join(thread, NULL) == 0;
+           pthread_join(thread, NULL) == 0 && if_nametoindex("lo") != 0;
 }
 
 TEST_WITH(a_network_process_has_tcp_udp_and_threads_and_nothing_else, set_up, tear_down)
@@ -121,6 +124,53 @@ TEST(a_forbidden_step_is_skipped_and_reported)
     assert_int_equal(enter_without(SCMP_SYS(capset), EPERM, &none), CONFINEMENT_CAPABILITIES);
     assert_int_equal(enter_without(SCMP_SYS(seccomp), EPERM, &none), CONFINEMENT_SECCOMP);
     assert_int_equal(enter_without(SCMP_SYS(pivot_root), EINVAL, &none), 0);
+    assert_int_equal(enter_without(SCMP_SYS(umount2), EPERM, &none), CONFINEMENT_ROOT);
+}
+
+TEST_WITH(a_file_needs_no_mknod_and_may_be_too_large_to_copy, set_up, tear_down)
+{
+    const struct confinement confinement = {
+        .paths = &(struct confinement_path){.path = shown_file}, .path_count = 1};
+
+    assert_int_equal(enter_without(SCMP_SYS(mknodat), EPERM, &confinement), 0);
+    assert_int_equal(truncate(shown_file, 17 << 20), 0);
+    assert_int_equal(enter_without(SCMP_SYS(reboot), EPERM, &confinement), 0);
+}
+
+static bool write_map(const char *path, const char *text)
+{
+    int fd = open(path, O_WRONLY);
+
+    return fd >= 0 && folder_write_all(fd, bytes_of_string(text)) == ERR_OK && close(fd) == 0;
+}
+
+/* As in an unprivileged container with its own CA bundle. */
+TEST_WITH(a_directory_may_contain_a_locked_mount, set_up, tear_down)
+{
+    const struct confinement confinement = {
+        .paths = &(struct confinement_path){.path = shown}, .path_count = 1};
+    unsigned skipped;
+    int status;
+    pid_t pid;
+
+    confined_process_require_root();
+    pid = fork();
+    if (pid == 0) {
+        if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
+            mount(key, shown_file, NULL, MS_BIND, NULL) != 0 || unshare(CLONE_NEWUSER) != 0 ||
+            !write_map("/proc/self/setgroups", "deny") ||
+            !write_map("/proc/self/uid_map", "0 0 1") ||
+            !write_map("/proc/self/gid_map", "0 0 1")) {
+            _exit(77);
+        }
+        _exit(confinement_enter(&confinement, &skipped, NULL) != ERR_OK ||
+              open(key, O_RDONLY) >= 0 || open(shown_file, O_RDONLY) < 0);
+    }
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    if (WEXITSTATUS(status) == 77) {
+        skip();
+    }
+    assert_int_equal(status, 0);
 }
 
 TEST(other_failures_are_errors)

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -28,6 +29,7 @@ static bool sees_only_the_cas(void)
 
     return contains("/etc/ssl/certs/1234.0", "linked") &&
            contains("/etc/ssl/certs/bundle.crt", "mounted") &&
+           strcmp(getenv("SSL_CERT_DIR"), "/etc/ssl/certs:/missing") == 0 &&
            contains(getenv("SSL_CERT_FILE"), "named") && !folder_has("/etc/ssl/node.key") &&
            contains("/etc/ssl/certs/ca-certificates.crt", "private") &&
            open("/etc/ssl/certs/new", O_WRONLY | O_CREAT, 0600) < 0 &&
@@ -67,6 +69,7 @@ TEST(the_child_reads_cas_behind_links_and_mounts_but_no_key)
     assert_int_equal(chmod("certs/ca-certificates.crt", 0600) | chmod("named.crt", 0600), 0);
     assert_int_equal(chmod("node.key", 0600) | symlink("../node.key", "certs/key.pem"), 0);
     assert_int_equal(setenv("SSL_CERT_FILE", "named.crt", 1), 0);
+    assert_int_equal(setenv("SSL_CERT_DIR", "certs::/missing", 1), 0);
     confinement = registry_child_confinement(&arena);
     confined_process_check(&confinement, "/etc/ssl/node.key", sees_only_the_cas);
 }
