@@ -21,8 +21,9 @@ struct probe_call {
     struct buffer request;
     char address[ENV_ADDRESS_MAX];
     bool is_hook;
-    bool is_sent;    /* To the child that runs now. */
-    bool is_suspect; /* It was running when a child failed. */
+    bool is_sent;     /* To the child that runs now. */
+    bool is_suspect;  /* It was running when a child failed. */
+    bool is_repeated; /* It has failed once with outdated resolver files. */
     struct back_off back_off;
     network_probe_ended_fn on_ended;
     void *data;
@@ -119,6 +120,25 @@ static struct probe_call *find_sent(struct probe_relay *relay, uint64_t id)
     return NULL;
 }
 
+/* Only a host name needs the resolver's files. */
+static bool needs_new_child(struct probe_relay *relay, const char *address)
+{
+    struct child_launcher *launcher = relay->child.launcher;
+    char host[ENV_HOST_MAX];
+    struct ip ip;
+    uint16_t port;
+
+    return relay->child.link != NULL && launcher->is_outdated != NULL &&
+           env_address_split(address, host, &port, NULL) == ERR_OK &&
+           !ip_read(bytes_of_string(host), &ip) && launcher->is_outdated(launcher);
+}
+
+static void replace_child(struct probe_relay *relay)
+{
+    relay->is_restarting = true;
+    child_supervisor_restart(&relay->child);
+}
+
 static enum err take_result(struct probe_relay *relay, struct bytes content)
 {
     char text[NETWORK_PROBE_TEXT_MAX];
@@ -136,8 +156,13 @@ static enum err take_result(struct probe_relay *relay, struct bytes content)
     if (call == NULL) {
         return ERR_OK; /* It was cancelled. */
     }
-    list_remove(&call->link);
     call->is_sent = false;
+    if (result != ERR_OK && !call->is_repeated && needs_new_child(relay, call->address)) {
+        call->is_repeated = true;
+        replace_child(relay);
+        return ERR_OK;
+    }
+    list_remove(&call->link);
     if (call->is_suspect) {
         send_next_suspect(relay);
     }
@@ -210,20 +235,6 @@ static bool is_running_hook(struct probe_relay *relay)
     return false;
 }
 
-/* Only a host name needs the resolver's files. A new child would repeat the running hooks. */
-static bool needs_new_child(struct probe_relay *relay, const char *address)
-{
-    struct child_launcher *launcher = relay->child.launcher;
-    char host[ENV_HOST_MAX];
-    struct ip ip;
-    uint16_t port;
-
-    return relay->child.link != NULL && launcher->is_outdated != NULL &&
-           env_address_split(address, host, &port, NULL) == ERR_OK &&
-           !ip_read(bytes_of_string(host), &ip) && launcher->is_outdated(launcher) &&
-           !is_running_hook(relay);
-}
-
 enum err probe_call_create(struct probe_relay *relay, const struct network_probe_request *request,
     network_probe_ended_fn on_ended, void *data, struct probe_call **out_call)
 {
@@ -245,9 +256,9 @@ enum err probe_call_create(struct probe_relay *relay, const struct network_probe
         probe_call_destroy(&call);
         return err;
     }
-    if (needs_new_child(relay, call->address)) {
-        relay->is_restarting = true;
-        child_supervisor_restart(&relay->child);
+    /* A new child would repeat the running hooks, so then the old one tries first. */
+    if (needs_new_child(relay, call->address) && !is_running_hook(relay)) {
+        replace_child(relay);
     }
     if (!relay->is_restarting) {
         send_call(call);

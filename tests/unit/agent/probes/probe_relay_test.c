@@ -158,6 +158,20 @@ TEST_WITH(a_running_hook_keeps_its_child, NULL, teardown)
     probe_call_destroy(&outcome.call);
 }
 
+TEST_WITH(a_probe_that_fails_with_outdated_files_is_repeated_once, NULL, teardown)
+{
+    struct outcome outcome = {0};
+
+    begin(INLINE_PROBES);
+    probe(TCP, "node:82", &outcome);
+    rig.child.launcher.child.is_outdated = is_outdated;
+    child_rig_run(&rig, 5000);
+    assert_int_equal(rig.child.starts, 2);
+    assert_int_equal(outcome.failures, 1);
+    assert_int_equal(rig.child.failures, 0);
+    probe_call_destroy(&outcome.call);
+}
+
 TEST_WITH(invalid_results_are_refused, NULL, teardown)
 {
     const struct bytes invalid[] = {CHILD_RIG_BYTES("\2\0\240"), /* An ID that was never used. */
