@@ -10,6 +10,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "base/try.h"
 #include "cli/syntax/settings.h"
 
@@ -65,20 +66,32 @@ enum err server_user_find_drop_in(char out_path[PATH_MAX], struct error *error)
                      "share/reckon/server-user.conf is missing: install reckon's package");
 }
 
-/* Whether an ExecStart= line, with its continuation lines, has a flag other than --config. */
+/* Whether `word` is a variable, a flag other than --config, or another file for that flag. */
+static bool adds_settings(struct bytes previous, struct bytes word)
+{
+    if (text_is(previous, "--config") || text_begins(word, "--config=")) {
+        return !text_ends_with(word, "/reckon/server.yaml");
+    }
+    return text_begins(word, "$") || (text_begins(word, "--") && !text_is(word, "--config"));
+}
+
+/* Whether an ExecStart= line, with its continuation lines, has settings outside server.yaml. */
 static bool adds_flags(struct bytes text)
 {
     bool is_command = false;
-    struct bytes line, word;
+    struct bytes line, word, previous = {0};
 
     while (text_next(&text, '\n', &line)) {
         line = text_trim(line);
         is_command |= text_begins(line, "ExecStart=");
         for (struct bytes rest = line; is_command && text_next(&rest, ' ', &word);) {
-            if (text_begins(word, "--") && !text_is(word, "--config") &&
-                !text_begins(word, "--config=")) {
+            if (word.size == 0 || text_is(word, "\\")) {
+                continue;
+            }
+            if (adds_settings(previous, word)) {
                 return true;
             }
+            previous = word;
         }
         is_command &= line.size > 0 && line.base[line.size - 1] == '\\';
     }
@@ -101,7 +114,7 @@ static void on_drop_in_listed(void *data, const char *name)
         folder_path(path, NULL, "%s/%s", drop_ins->dir, name) == ERR_OK &&
         folder_read(path, &text, NULL) == ERR_OK && adds_flags(buffer_bytes(&text))) {
         (void)error_set(drop_ins->error, ERR_INVALID,
-            "%.200s has flags in ExecStart=: move them to server.yaml", path);
+            "%.200s has settings in ExecStart=: move them to server.yaml", path);
     }
 }
 

@@ -25,6 +25,8 @@ TEST(a_program_that_is_not_installed_advises_no_switch)
     assert_int_equal(findings, 0);
 }
 
+#define CONFIG "/etc/reckon/server.yaml"
+
 static enum err check_drop_in(const char *name, const char *text)
 {
     char dir[] = "/tmp/reckon-drop-ins-XXXXXX", path[FOLDER_PATH_MAX];
@@ -42,10 +44,17 @@ static enum err check_drop_in(const char *name, const char *text)
 TEST(flags_outside_server_yaml_are_refused)
 {
     assert_int_equal(
-        check_drop_in("a.conf", "ExecStart=reckon server --config a --backup-to b"), ERR_INVALID);
+        check_drop_in("a.conf", "ExecStart=reckon server --config " CONFIG " --backup-to b"),
+        ERR_INVALID);
+    assert_int_equal(check_drop_in("a.conf", "ExecStart=reckon server --config a"), ERR_INVALID);
+    assert_int_equal(check_drop_in("a.conf", "ExecStart=reckon server --config=a"), ERR_INVALID);
+    assert_int_equal(check_drop_in("a.conf", "ExecStart=reckon server $OPTIONS"), ERR_INVALID);
+    assert_int_equal(
+        check_drop_in("a.conf", "ExecStart=reckon server --config \\\n  " CONFIG), ERR_OK);
     assert_int_equal(
         check_drop_in("a.conf", "ExecStart=reckon server \\\n  --data=b\n"), ERR_INVALID);
     assert_int_equal(check_drop_in("a.conf~", "ExecStart=reckon server --data b\n"), ERR_OK);
     assert_int_equal(
-        check_drop_in("a.conf", "ExecStart=reckon server --config=a\nExecStop=b --c\n"), ERR_OK);
+        check_drop_in("a.conf", "ExecStart=reckon server --config=" CONFIG "\nExecStop=b --c\n"),
+        ERR_OK);
 }
