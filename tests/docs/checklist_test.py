@@ -33,6 +33,7 @@ NOT_FOLLOWED = {
     "Back up the contents of PersistentVolumes": "not a task of reckon",
     "Open each [port]": "tests/vm/run has the firewalls",
     "Keep nodes on a trusted network": "not a task of reckon",
+    "If the cluster was installed before 0.9.0": "tests/systemd/server_user_test.py switches one",
     "Give kubelets": "this cluster has no kubelets",
     "Give OpenID Connect groups a prefix": "production_test.py has single sign-on",
     "Review who has": "a decision",
