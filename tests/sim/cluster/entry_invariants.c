@@ -193,6 +193,11 @@ static void check_sized(struct cluster_queries *look, const struct change *chang
     deployment = kube_sim_read(look, owner);
     name = tree_text(tree_at(&deployment, "metadata"), "name");
     rollout = kube_sim_rollout_of(look, owner, &deployment);
+    /* A rollback restores ReplicaSets at their former size, but their Deployment at no more than
+     * its autoscaler's maximum. As after any scaling, the controller then shrinks them. */
+    if (change->before == NULL && is_scaled(&set, &deployment)) {
+        return;
+    }
     if (now > was && rollout.wanted > rollout.most) {
         kube_sim_report(look, "the ReplicaSets of %.*s want %" PRId64 " pods, at most %" PRId64,
             TEXT_OF(name), rollout.wanted, rollout.most);
