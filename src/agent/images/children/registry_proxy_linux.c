@@ -284,7 +284,7 @@ enum err registry_proxy_find_digest(struct registry_proxy *proxy, const char *ta
     AUTO(buffer_deinit) struct buffer text = {.size_max = REFERENCE_DIGEST_SIZE};
 
     TRY(get_text(proxy, REGISTRY_CHILD_FIND_DIGEST, tag, &text, error));
-    if (!reference_is_digest(buffer_bytes(&text))) {
+    if (text.base == NULL || !reference_is_digest(buffer_bytes(&text))) {
         return image_child_refuse(&proxy->child, error);
     }
     memcpy(out_digest, text.base, REFERENCE_DIGEST_SIZE);
