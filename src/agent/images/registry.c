@@ -175,16 +175,12 @@ enum err registry_create(const struct reference *reference, const struct registr
 enum err registry_clone(const struct registry *registry, const struct registry_options *options,
     struct registry **out_registry, struct error *error)
 {
-    enum err err = create(&registry->reference, options, out_registry, error);
-
-    if (err == ERR_OK) {
-        (*out_registry)->tls = registry->tls;
-        (*out_registry)->has_warned = registry->has_warned;
-        /* Without the token, the clone fetches its own. */
-        (void)!buffer_append(
-            &(*out_registry)->header, registry->header.base, registry->header.size);
-    }
-    return err;
+    TRY(create(&registry->reference, options, out_registry, error));
+    (*out_registry)->tls = registry->tls;
+    (*out_registry)->has_warned = registry->has_warned;
+    /* Without the token, the clone fetches its own. */
+    (void)!buffer_append(&(*out_registry)->header, registry->header.base, registry->header.size);
+    return ERR_OK;
 }
 
 void registry_destroy(struct registry **registry)
