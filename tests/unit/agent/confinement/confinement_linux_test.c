@@ -168,6 +168,7 @@ TEST_WITH(a_directory_may_contain_a_locked_mount, set_up, tear_down)
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
     if (WEXITSTATUS(status) == 77) {
+        print_message("not tested: needs a user namespace\n");
         skip();
     }
     assert_int_equal(status, 0);
