@@ -6,6 +6,9 @@
  * probes may have caused the crash, so they are repeated one by one. A probe that is lost again
  * waits for its back-off (back_off.h) before each further attempt, while all others go on.
  *
+ * The child has copies of the resolver's files. After they change, a host name gets a new child:
+ * at once if no hook runs, or else when a call fails. That call and the hooks are then repeated.
+ *
  * Owner    create/destroy, after all calls.
  * Thread   loop thread.
  * Promise  on_ended is called once unless the call is destroyed first, and never before
