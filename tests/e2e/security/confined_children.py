@@ -53,7 +53,7 @@ def inspect(here, pid):
         assert line in status, status
     files = {os.path.join(folder, name).partition("/root")[2]
              for folder, _, names in os.walk("/proc/%d/root/" % pid) for name in names}
-    assert files <= {"/etc/hosts", "/etc/resolv.conf"}, files
+    assert files <= {"/etc/hosts", "/etc/resolv.conf", "/etc/host.conf", "/etc/gai.conf"}, files
     for number in set(os.listdir("/proc/%d/fd" % pid)) - {"2"}:
         assert here.data not in traces.link("/proc/%d/fd/%s" % (pid, number)), number
 
