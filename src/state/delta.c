@@ -9,6 +9,7 @@
 #include "base/pack_fast.h"
 #include "schema/quantity.h"
 #include "state/sequence/list_order.h"
+#include "state/sequence/text_edit.h"
 
 enum { EDIT_VALUES_MAX = 4, USUAL_EDITS = 16 };
 
@@ -102,7 +103,7 @@ static void read_edit(
     uint32_t count = pack_read_array(reader, EDIT_VALUES_MAX);
     enum pack_type wanted;
 
-    edit->code = (enum edit_code)pack_read_uint(reader, EDIT_ADD);
+    edit->code = (enum edit_code)pack_read_uint(reader, EDIT_TEXT);
     if (edit->code == EDIT_REMOVE ? count != 1
                                   : count != 2 && (edit->code != EDIT_ARRAY || count < 3)) {
         pack_reader_fail(reader, ERR_MALFORMED);
@@ -112,7 +113,8 @@ static void read_edit(
     }
     wanted = pack_reader_next(reader);
     if (((edit->code == EDIT_MAP || edit->code == EDIT_ARRAY) && wanted != PACK_MAP) ||
-        (edit->code == EDIT_ADD && wanted != PACK_STR)) {
+        (edit->code == EDIT_ADD && wanted != PACK_STR) ||
+        (edit->code == EDIT_TEXT && wanted != PACK_ARRAY)) {
         pack_reader_fail(reader, ERR_MALFORMED);
     }
     edit->operand = read_operand(run, reader, is_last && count == 2);
@@ -256,6 +258,15 @@ static void add_quantity(struct delta_run *run, struct bytes packed_amount)
     pack_write_str(&run->writer, bytes_of(text, quantity_write(&sum, text)));
 }
 
+static void edit_text(struct delta_run *run, struct bytes parts)
+{
+    if (pack_reader_next(&run->body) != PACK_STR) {
+        fail(run, pack_reader_next(&run->body) == PACK_NONE ? ERR_MALFORMED : ERR_CONFLICT);
+        return;
+    }
+    fail(run, text_edit_apply(pack_read_str(&run->body, SIZE_MAX), parts, &run->writer));
+}
+
 /* Copy or edit the next item of the innermost frame. */
 static void step_item(struct delta_run *run, struct frame *frame)
 {
@@ -297,6 +308,10 @@ static void step_item(struct delta_run *run, struct frame *frame)
     }
     if (edit->code == EDIT_ADD) {
         add_quantity(run, edit->operand);
+        return;
+    }
+    if (edit->code == EDIT_TEXT) {
+        edit_text(run, edit->operand);
         return;
     }
     push_frame(run, edit);
@@ -415,4 +430,38 @@ enum err delta_apply(struct bytes body, struct bytes delta, struct buffer *out)
     err = err != ERR_OK ? err : pack_reader_end(&run.body);
     return err != ERR_OK || run.deepest + DELTA_DEPTH_MAX <= PACK_DEPTH_MAX ? err
                                                                             : check_result(out);
+}
+
+/* Read one level of edits. The recursion ends at DELTA_DEPTH_MAX. */
+static bool find_text_edit(struct pack_reader *reader, int depth)
+{
+    for (uint32_t left = pack_read_map(reader, DELTA_EDITS_MAX); left > 0; left--) {
+        uint32_t count, read = 1;
+        uint64_t code;
+
+        pack_read_skip(reader);
+        count = pack_read_array(reader, EDIT_VALUES_MAX);
+        code = pack_read_uint(reader, EDIT_TEXT);
+        if (code == EDIT_TEXT) {
+            return true;
+        }
+        if ((code == EDIT_MAP || code == EDIT_ARRAY) && depth < DELTA_DEPTH_MAX) {
+            if (find_text_edit(reader, depth + 1)) {
+                return true;
+            }
+            read++;
+        }
+        for (; read < count; read++) {
+            pack_read_skip(reader);
+        }
+    }
+    return false;
+}
+
+bool delta_edits_text(struct bytes delta)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, delta);
+    return find_text_edit(&reader, 0);
 }

@@ -22,14 +22,19 @@
 
 #define DELTA_DEPTH_MAX 32
 #define DELTA_EDITS_MAX 65536
+/* Smaller lists are compared index by index, and smaller strings are set. */
+#define DELTA_SEQUENCE_SIZE_MIN 1024
 
 /* The first value of an edit. */
-enum edit_code { EDIT_REMOVE, EDIT_SET, EDIT_MAP, EDIT_ARRAY, EDIT_ADD };
+enum edit_code { EDIT_REMOVE, EDIT_SET, EDIT_MAP, EDIT_ARRAY, EDIT_ADD, EDIT_TEXT };
 
 /* Append to `out`, which is empty, what `body` becomes. ERR_MALFORMED where the delta or the body
  * is none, ERR_CONFLICT where the delta edits what the body does not have, ERR_TOO_DEEP,
  * ERR_TOO_BIG by a limit or by that of `out`. After an error `out` holds nothing of use. */
 MUST_USE enum err delta_apply(struct bytes body, struct bytes delta, struct buffer *out);
+
+/* Whether `delta` has an EDIT_TEXT (sequence/text_edit.h), as far as it is well-formed. */
+bool delta_edits_text(struct bytes delta);
 
 /* Append to `out_delta` what makes `after` of `before`, two bodies: the members of maps may
  * then stand in another order. Where that is no shorter than `after` itself, a put says it better.

@@ -9,15 +9,13 @@
 #include "state/level.h"
 #include "state/sequence/list_order.h"
 #include "state/sequence/sequence_match.h"
+#include "state/sequence/text_edit.h"
 
 /* Differences further down are written as whole values: nothing of ours nests so deep that it would
  * matter, and the recursion below is bounded by it. */
 enum { LEVELS = 8, FEW = 8 };
 
 _Static_assert(LEVELS < DELTA_DEPTH_MAX, "what is made can be applied");
-
-/* Smaller lists are compared index by index. */
-enum { SEQUENCE_SIZE_MIN = 1024 };
 
 /* A member of a map or an item of an array, packed. */
 struct piece {
@@ -56,6 +54,8 @@ struct additions {
 };
 
 struct making {
+    struct bytes unchecked; /* The old version, until it has been searched for redactions. */
+    bool is_redacted;
     unsigned level;
     struct arena *arena;
     struct buffer scratch; /* For pack_parts(). */
@@ -357,6 +357,20 @@ static void write_edits(struct pack_writer *writer, const struct edits *edits)
     }
 }
 
+/* Copy what `writer` has written to the arena. */
+static struct bytes keep_scratch(struct making *making, const struct pack_writer *writer)
+{
+    const size_t size = making->scratch.size;
+    const uint8_t *copy = NULL;
+
+    making->err = pack_writer_result(writer);
+    if (making->err == ERR_OK) {
+        copy = arena_copy(making->arena, buffer_bytes(&making->scratch));
+        making->err = copy == NULL ? arena_refusal(making->arena, size) : ERR_OK;
+    }
+    return bytes_of(copy, copy == NULL ? 0 : size);
+}
+
 /* The edit that goes further down, packed, in the arena. */
 static struct bytes pack_parts(struct making *making, enum edit_code code,
     const struct edits *edits, const struct additions *additions)
@@ -364,8 +378,6 @@ static struct bytes pack_parts(struct making *making, enum edit_code code,
     const struct pieces *more = &additions->more;
     const uint32_t count = additions->order != NULL ? 4 : more->count > 0 ? 3 : 2;
     struct pack_writer writer;
-    const uint8_t *copy = NULL;
-    size_t size;
 
     buffer_clear(&making->scratch);
     pack_writer_init(&writer, &making->scratch);
@@ -381,13 +393,36 @@ static struct bytes pack_parts(struct making *making, enum edit_code code,
     if (additions->order != NULL) {
         list_order_write(additions->order, additions->order_count, &writer);
     }
-    making->err = pack_writer_result(&writer);
-    size = making->scratch.size;
-    if (making->err == ERR_OK) {
-        copy = arena_copy(making->arena, buffer_bytes(&making->scratch));
-        making->err = copy == NULL ? arena_refusal(making->arena, size) : ERR_OK;
+    return keep_scratch(making, &writer);
+}
+
+static struct bytes text_of(struct bytes packed)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, packed);
+    return pack_read_str(&reader, packed.size);
+}
+
+/* Replace `edit`, which sets a string, by one that edits it, if that saves at least half. */
+static void try_text_edit(struct making *making, struct bytes before, struct edit *edit)
+{
+    const struct bytes from = text_of(before), to = text_of(edit->packed);
+    struct pack_writer writer;
+
+    making->is_redacted |= text_edit_is_redacted(making->unchecked);
+    making->unchecked.size = 0;
+    if (from.size == 0 || to.size == 0 || making->is_redacted) {
+        return;
     }
-    return bytes_of(copy, copy == NULL ? 0 : size);
+    buffer_clear(&making->scratch);
+    pack_writer_init(&writer, &making->scratch);
+    pack_write_array(&writer, 2);
+    pack_write_uint(&writer, EDIT_TEXT);
+    making->err = text_edit_make(from, to, making->arena, &writer);
+    if (making->err == ERR_OK && making->scratch.size < to.size / 2) {
+        *edit = (struct edit){.code = EDIT_TEXT, .packed = keep_scratch(making, &writer)};
+    }
 }
 
 /* Whether they say the same, further down than edits go. */
@@ -406,7 +441,8 @@ static bool is_alike(struct making *making, struct bytes before, struct bytes af
 static bool make_edit(struct making *making, struct bytes before, struct bytes after,
     unsigned levels, struct edit *out_edit)
 {
-    const bool is_sequence = making->level >= LEVEL_SEQUENCES && before.size >= SEQUENCE_SIZE_MIN;
+    const bool is_sequence =
+        making->level >= LEVEL_SEQUENCES && before.size >= DELTA_SEQUENCE_SIZE_MIN;
     enum pack_type type;
     struct pieces from, to;
     struct additions additions = {0};
@@ -418,6 +454,9 @@ static bool make_edit(struct making *making, struct bytes before, struct bytes a
     }
     *out_edit = (struct edit){.code = EDIT_SET, .packed = after};
     type = type_of(after);
+    if (is_sequence && type == PACK_STR) {
+        try_text_edit(making, before, out_edit);
+    }
     if (type_of(before) != type || (type != PACK_MAP && type != PACK_ARRAY)) {
         return true;
     }
@@ -476,7 +515,8 @@ static enum err check_body(struct bytes body)
 enum err delta_make(struct bytes before, struct bytes after, unsigned level, struct arena *arena,
     struct buffer *out_delta)
 {
-    struct making making = {.level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
+    struct making making = {
+        .unchecked = before, .level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
 
     making.err = check_body(before);
     making.err = making.err != ERR_OK ? making.err : check_body(after);
@@ -491,7 +531,8 @@ enum err delta_make_checked(struct bytes before, struct bytes after, unsigned le
     struct arena *arena, struct buffer *out_delta, bool *out_is_usable)
 {
     AUTO(buffer_deinit) struct buffer applied = {.size_max = out_delta->size_max};
-    struct making making = {.level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
+    struct making making = {
+        .unchecked = before, .level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
     struct pieces wanted = make(&making, before, after, out_delta);
     enum err err = making.err;
 

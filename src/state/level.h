@@ -41,7 +41,7 @@ enum level {
     LEVEL_0_7 = 11,       /* The stored forms that version 0.7.0 adds (level.md). */
     LEVEL_MANAGERS = 12,  /* Controllers record their fields in managedFields (level.md). */
     LEVEL_CHARGES = 13,   /* Commands add to the usage of ResourceQuotas (quota/quota_charge.h). */
-    LEVEL_SEQUENCES = 14, /* Deltas reorder lists (delta.h). */
+    LEVEL_SEQUENCES = 14, /* Deltas reorder lists and edit strings (delta.h). */
     LEVEL_NEWEST = LEVEL_SEQUENCES /* The highest supported level; new clusters start at it. */
 };
 

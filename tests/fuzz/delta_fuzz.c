@@ -26,6 +26,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     body_size = body_size > size - 2 ? size - 2 : body_size;
     body = bytes_of(data + 2, body_size);
     delta = bytes_of(data + 2 + body_size, size - 2 - body_size);
+    (void)delta_edits_text(delta);
     err = delta_apply(body, delta, &out);
     CHECK(delta_apply(body, delta, &again) == err);
     if (err != ERR_OK) {

@@ -94,6 +94,26 @@ def check_routes(cluster, api, numbers, value):
     cluster.run("log", "verify", "--decisions", "--data", cluster.data(1))
 
 
+def check_edited_text(cluster, api, value):
+    """The log has only the changed lines of a file, and the versions around the value stay."""
+    lines = ["setting-%d: true\n" % number for number in range(5000)]
+    api.ask("POST", PATH, {"metadata": {"name": "file"}, "data": {"f": "".join(lines)}})
+    versions = {}
+    for place, line in (10, "a"), (2000, value), (3000, "b"), (2000, "c"), (4000, "d"):
+        lines[place] = line + "\n"
+        revision = int(api.ask("PATCH", PATH + "/file", {"data": {"f": "".join(lines)}},
+                               form=world.PATCHES["merge"])["metadata"]["resourceVersion"])
+        versions[revision] = "".join(lines)
+    shown = cluster.run("log", "show", "--bodies", "--data", cluster.data(1))
+    if shown.count("setting-1999:") != 1:
+        raise SystemExit("the log does not have an unchanged line exactly once")
+    redact(cluster, "--value-stdin", "--yes", value=value)
+    for revision, text in versions.items():
+        if api.get("/at/%d%s/file" % (revision, PATH))["data"]["f"] != \
+                text.replace(value, "RedactedByReckon"):
+            raise SystemExit("the file differs at revision %d" % revision)
+
+
 def run(options, folder):
     cluster, api = world.start(options.reckon, folder, "--journal-size", str(JOURNAL_MIB),
                                "--audit-log-path", os.path.join(folder, "audit.log"))
@@ -106,6 +126,8 @@ def run(options, folder):
         cluster.wait_for_voters(options.servers)
         planted = "planted-%032x" % random.getrandbits(128)
         check_routes(cluster, api, numbers, planted)
+        in_line = "line-%032x" % dice.getrandbits(128)
+        check_edited_text(cluster, api, in_line)
         values = ["secret-%032x" % dice.getrandbits(128) for _ in range(options.values)]
         for place, value in enumerate(values):
             name = "%s/one%d" % (PATH, place)
@@ -118,7 +140,7 @@ def run(options, folder):
             raise SystemExit("the values are not where they are looked for")
         for place in range(len(values)):
             cluster.run("redact", "cm/one%d" % place, "--yes", "--data", cluster.data(1))
-        wanted += [form.encode() for form in leak_routes.forms(planted)]
+        wanted += [form.encode() for form in leak_routes.forms(planted) + [in_line]]
         wait_for("no file has the values", lambda: not files_with(cluster, wanted, numbers),
                  retry_on=())
         print("%d values are in 0 bytes of %d data directories" % (len(values), options.servers))

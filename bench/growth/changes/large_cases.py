@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Two cases of one size that run only on reckon. Each returns one figure."""
+"""Cases of one size that run only on reckon. Each returns one figure."""
 
 import json
 import random
@@ -77,6 +77,21 @@ def list_insertion(plane: ControlPlane) -> float:
     return (log_bytes(plane) - before) / INSERTIONS
 
 
+def line_change(plane: ControlPlane) -> float:
+    """Lines of 200 bytes are replaced in a ConfigMap's file of 400 KB."""
+    dice = random.Random(1)
+    lines = [dice.randbytes(100).hex() for _ in range(ITEMS)]
+    file = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "large"},
+            "data": {"file": "\n".join(lines)}}
+    plane.create_all([file])
+    before = log_bytes(plane)
+    for _ in range(INSERTIONS):
+        lines[dice.randrange(ITEMS)] = dice.randbytes(100).hex()
+        plane.patch(path_of(file), {"data": {"file": "\n".join(lines)}})
+    expect(plane.get(path_of(file))["data"]["file"] == "\n".join(lines), "the file has all lines")
+    return (log_bytes(plane) - before) / INSERTIONS
+
+
 class LargeCase(NamedTuple):
     run: Callable[[ControlPlane], float]
     metric: str
@@ -85,4 +100,5 @@ class LargeCase(NamedTuple):
 
 
 CASES = {"all-incidents": LargeCase(incidents, "CPU", "s", 5),
-         "list-insertion": LargeCase(list_insertion, "log size per insertion", "bytes", 4000)}
+         "list-insertion": LargeCase(list_insertion, "log size per insertion", "bytes", 4000),
+         "line-change": LargeCase(line_change, "log size per change", "bytes", 4000)}

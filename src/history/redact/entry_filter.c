@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/try.h"
+#include "history/redact/redaction_impl.h"
 #include "history/replay/entries/command_body.h"
 #include "security/seal.h"
 
@@ -109,8 +110,8 @@ static struct span read_token(struct pack_reader *reader, uint32_t kind)
         .is_searched = type == PACK_STR || (type == PACK_BIN && kind != HEADER)};
 }
 
-/* A malformed body may hold text outside any string. */
-static bool is_well_formed(uint32_t kind, struct bytes packed)
+/* A malformed body may hold text outside any string, and the edit of a string has only a part. */
+static bool has_whole_strings(uint32_t kind, struct bytes packed)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
     struct command_reader reader;
@@ -119,6 +120,9 @@ static bool is_well_formed(uint32_t kind, struct bytes packed)
     command_body_open(&body, kind, packed);
     command_body_read(&body, &reader);
     while (command_reader_next(&reader, &operation)) {
+        if (redaction_edits_text(&operation)) {
+            return false;
+        }
     }
     return command_reader_end(&reader) == ERR_OK;
 }
@@ -160,7 +164,7 @@ static bool rules_out(struct entry_filter *filter, uint32_t kind, struct bytes p
         sample->names_count == filter->names.values.count && resembles(filter, sample, packed)) {
         return true;
     }
-    return packed.size <= SAMPLE_SIZE_MAX && (kind == HEADER || is_well_formed(kind, packed)) &&
+    return packed.size <= SAMPLE_SIZE_MAX && (kind == HEADER || has_whole_strings(kind, packed)) &&
            take_sample(filter, sample, kind, packed);
 }
 

@@ -16,6 +16,7 @@ void redaction_init(struct redaction *redaction, const struct redaction_options 
         .sources.size_max = REDACTION_SIZE_MAX};
     value_set_init(&redaction->values, REDACTION_SIZE_MAX);
     value_set_init(&redaction->kept, REDACTION_SIZE_MAX);
+    value_set_init(&redaction->edited_stubs, REDACTION_SIZE_MAX);
     arena_init(&redaction->arena, REDACTION_SIZE_MAX);
 }
 
@@ -27,12 +28,13 @@ void redaction_deinit(struct redaction *redaction)
     buffer_deinit(&redaction->sources);
     value_set_deinit(&redaction->values);
     value_set_deinit(&redaction->kept);
+    value_set_deinit(&redaction->edited_stubs);
     arena_deinit(&redaction->arena);
     free(redaction->cache);
     redaction->cache = NULL;
 }
 
-static enum err scan_anew(struct redaction *redaction)
+static enum err scan_once(struct redaction *redaction)
 {
     buffer_clear(&redaction->copies);
     buffer_clear(&redaction->entries);
@@ -44,6 +46,15 @@ static enum err scan_anew(struct redaction *redaction)
         redaction->cache = calloc(1, sizeof *redaction->cache); /* The search works without it. */
     }
     return redaction_scan(redaction);
+}
+
+/* What becomes of an entry can depend on later ones, see `edited_stubs`. */
+static enum err scan_anew(struct redaction *redaction)
+{
+    const uint32_t before = redaction->edited_stubs.values.count;
+
+    TRY(scan_once(redaction));
+    return redaction->edited_stubs.values.count == before ? ERR_OK : scan_once(redaction);
 }
 
 /* Scan again, excluding the live objects that still contain a value to redact. */
@@ -84,6 +95,9 @@ static int compare_entries(const void *a, const void *b)
 {
     const struct redaction_entry *first = a, *second = b;
 
+    if (first->is_first != second->is_first) {
+        return second->is_first - first->is_first;
+    }
     return first->is_last != second->is_last
                ? first->is_last - second->is_last
                : (first->index > second->index) - (first->index < second->index);

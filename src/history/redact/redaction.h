@@ -11,8 +11,9 @@
  * Limit    REDACTION_SIZE_MAX bytes each of values and of results. A plan covers the entries that
  *          fit into `round_size`; the others need further rounds. A round reads the log up to
  *          three times, with up to two whole states in memory.
- * Promise  the plan contains none of the values. If `masks`, `entries` and `source_mask` are
- *          committed in this order and the work is interrupted, the same options find the rest.
+ * Promise  the plan contains none of the values. If the `entries` with `is_first`, `masks`, the
+ *          other `entries` and `source_mask` are committed in this order and the work is
+ *          interrupted, the same options find the rest.
  */
 #ifndef HISTORY_REDACT_REDACTION_H
 #define HISTORY_REDACT_REDACTION_H
@@ -75,15 +76,18 @@ struct redaction_entry {
     uint64_t index;
     struct bytes remains; /* The retained part of the body, for struct purge. */
     bool is_stripped;     /* The entry gets no replacement body; all its data is erased. */
-    bool has_body;        /* The entry has not been purged before. */
-    bool is_pending;      /* An earlier redaction lists it, and the server has yet to purge it. */
-    bool is_last;         /* An interrupted redaction needs the entry to find the rest. */
+    /* It is stripped, because a replacement would need data that only a backup may still have. */
+    bool lacks_base;
+    bool has_body;   /* The entry has not been purged before. */
+    bool is_pending; /* An earlier redaction lists it, and the server has yet to purge it. */
+    bool is_first;   /* It restores an object that was computed from a string to be erased. */
+    bool is_last;    /* An interrupted redaction needs the entry to find the rest. */
 };
 
 struct redaction {
     struct redaction_options options;
     struct buffer copies;  /* struct redaction_copy, in the order of the log. */
-    struct buffer entries; /* struct redaction_entry, by `is_last` and index. */
+    struct buffer entries; /* struct redaction_entry, by `is_first`, `is_last`, index. */
     struct buffer masks;   /* struct tombstone_mask. */
     /* Erases the values of `fields` from the oldest state; its key is empty if none is needed. */
     struct tombstone_mask source_mask;
@@ -94,11 +98,14 @@ struct redaction {
     uint64_t first_index;
     uint64_t first_ms;
     bool has_current; /* One of the `fields` has a current value, which is kept. */
+    bool has_stubs;   /* The history has an object only in part, because of a purge. */
     bool is_mirror;
     bool is_backup;                   /* Private: the log is a range of a backup. */
     struct value_set values;          /* Private. */
     struct value_search_cache *cache; /* Private: NULL until `values` is complete. */
     struct value_set kept; /* Private: the keys of the objects that `keeps_live` leaves out. */
+    /* Private: the keys of the purged objects in which an edit of a string follows a value. */
+    struct value_set edited_stubs;
     struct buffer sources; /* Private: the ascending indexes of the entries that set the values. */
     struct arena arena;    /* Private. */
 };

@@ -9,12 +9,31 @@
 
 #include "history/redact/entry_filter.h"
 #include "history/redact/redaction.h"
+#include "history/replay/entries/redacted.h"
 #include "history/replay/replay.h"
+#include "state/command.h"
+#include "state/delta.h"
 
 /* Whether the options name the values, which are then erased from every object. */
 static inline bool redaction_is_specific(const struct redaction *redaction)
 {
     return redaction->options.value.size > 0 || redaction->options.fields.size > 0;
+}
+
+static inline bool redaction_edits_text(const struct operation *operation)
+{
+    return operation->kind == OPERATION_DELTA && delta_edits_text(operation->payload);
+}
+
+static inline bool redaction_is_purged(const struct operation *operation)
+{
+    return operation->kind != OPERATION_DELETE && operation->payload.size == 0;
+}
+
+/* Whether an edit of a string met a placeholder, which an unfinished redaction has left. */
+static inline bool redaction_has_lost_text(const struct change *change)
+{
+    return change != NULL && redacted_is(change->before) && !redacted_is_stub(change->before);
 }
 
 /* -- One pass over the log (redaction_pass.c) -------------------------------------------------- */
@@ -68,6 +87,18 @@ struct redaction_masking {
  * ERR_NO_MEMORY. */
 MUST_USE enum err redaction_mask(
     struct redaction_pass *pass, struct bytes packed, struct redaction_masking *masking);
+
+/* -- Parts of values (redaction_lines.c) ------------------------------------------------------- */
+
+/* The lines of the values that have several. It starts zeroed; the caller deinitializes `set`. */
+struct redaction_lines {
+    struct value_set set;
+    bool is_collected;
+};
+
+/* Whether a string of `delta` contains one of the lines. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err redaction_lines_find(struct redaction_lines *lines,
+    const struct redaction *redaction, struct bytes delta, bool *out_is_found);
 
 /* -- The steps --------------------------------------------------------------------------------- */
 

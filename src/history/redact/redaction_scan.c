@@ -20,6 +20,7 @@ enum {
 };
 
 static const uint8_t no_operations[] = {0x90}, no_origin[] = {0x80};
+static const uint8_t failing_delta[] = {0x81, 0xa0, 0x91, EDIT_REMOVE}; /* Of the key "". */
 
 /* An object that contains, or once contained, a value to redact. */
 struct holder {
@@ -28,6 +29,14 @@ struct holder {
     struct tombstone_mask mask;
     struct bytes fields;
     unsigned reported; /* Bit set of the kinds of copy already reported. */
+    bool is_text_base; /* A later version was computed from a string that is erased. */
+};
+
+/* Why the current entry needs a replacement. */
+struct rewrite {
+    bool is_masked;   /* An operation has a value, or a part of one. */
+    bool is_restored; /* An operation has the first version after the values, see `is_text_base`. */
+    bool lacks_base;  /* See struct redaction_entry. */
 };
 
 struct scan {
@@ -36,6 +45,7 @@ struct scan {
     struct map holders;    /* struct holder, by encoded key. */
     struct map entries;    /* struct redaction_entry, by index. */
     struct value_set seen; /* The mirrors already reported. */
+    struct redaction_lines lines;
     struct buffer operations, replacement;
     uint64_t index, time_ms; /* The current entry; 0 while scanning the oldest state. */
     size_t size;             /* Bytes of this round's replacements and copies. */
@@ -50,6 +60,7 @@ static void scan_deinit(struct scan *scan)
     map_deinit(&scan->holders);
     map_deinit(&scan->entries);
     value_set_deinit(&scan->seen);
+    value_set_deinit(&scan->lines.set);
     buffer_deinit(&scan->operations);
     buffer_deinit(&scan->replacement);
 }
@@ -119,19 +130,19 @@ static int compare_indexes(const void *a, const void *b)
     return (*first > *second) - (*first < *second);
 }
 
-static enum err add_entry(struct scan *scan, struct redaction_entry entry)
+static enum err add_entry(struct scan *scan, struct redaction_entry entry, bool can_wait)
 {
     struct redaction *redaction = scan->pass.redaction;
     const struct buffer *sources = &redaction->sources;
     struct redaction_entry *kept;
 
-    if (scan->is_full) {
+    if (scan->is_full && can_wait) {
         redaction->unlisted++;
         redaction->unlisted_stripped += entry.is_stripped;
         return ERR_OK;
     }
     scan->size += entry.remains.size;
-    entry.is_last |= sources->size > 0 &&
+    entry.is_last |= can_wait && sources->size > 0 &&
                      bsearch(&entry.index, sources->base, sources->size / sizeof entry.index,
                          sizeof entry.index, compare_indexes) != NULL;
     kept = arena_alloc(&redaction->arena, sizeof *kept);
@@ -151,7 +162,7 @@ static enum err add_bare_entry(struct scan *scan, enum redaction_copy_kind place
         .is_last = place == REDACTION_EARLIER};
 
     TRY(report(scan, (struct redaction_copy){.place = place}));
-    return add_entry(scan, entry);
+    return add_entry(scan, entry, true);
 }
 
 /* -- Objects ----------------------------------------------------------------------------------- */
@@ -248,6 +259,7 @@ static enum err on_oldest(struct redaction_pass *pass, const struct object *obje
     const struct redaction_options *options;
 
     TRY(track(scan, object_key_encoded(object), object, object_revision(object), &masking));
+    pass->redaction->has_stubs |= redacted_is_stub(object);
     options = &pass->redaction->options;
     if (masking.masked.size > 0 && options->fields.size > 0 && !pass->redaction->is_backup &&
         options->has_replacements && bytes_are_equal(object_key_encoded(object), options->key)) {
@@ -276,34 +288,123 @@ static const uint8_t *find_uid(
     return object != NULL ? object_uid(object) : NULL; /* The replay keeps the object alive. */
 }
 
-/* Mask the operation's payload. `change` is its effect; NULL: it had none, or none is known. */
-static enum err mask_operation(
-    struct scan *scan, struct operation *operation, const struct change *change, bool *is_masked)
+static bool is_holding(const struct holder *holder)
 {
-    struct redaction_masking payload, after = {0};
-    struct object_key_bytes encoded;
-    enum err err = object_key_encode(&operation->key, &encoded);
-    struct bytes key = object_key_bytes_of(&encoded);
-    const struct holder *holder;
-    bool is_replayed = scan->index == replay_index(scan->pass.replay);
+    return holder != NULL && holder->mask.strings.size > 0;
+}
 
-    TRY(err);
-    holder = map_get(&scan->holders, key);
-    TRY(mask_object(scan, key, find_uid(scan, operation, key), operation->payload, &payload));
-    if (change != NULL &&
-        (payload.masked.size > 0 || (holder != NULL && holder->mask.strings.size > 0))) {
-        TRY(track(scan, key, change->after, change->revision, &after));
-    }
-    if (payload.masked.size == 0) {
+static void put_whole(struct operation *operation, const struct change *change, struct bytes masked)
+{
+    operation->kind = OPERATION_PUT;
+    operation->uid = object_uid(change->after);
+    operation->payload = masked.size > 0 ? masked : object_body(change->after);
+}
+
+/* Whether the edit of a string may hold a part of a value, without a known result that shows it. */
+static enum err find_part(struct scan *scan, struct bytes key, struct bytes delta,
+    const struct change *change, bool *out_is_found)
+{
+    const struct redaction *redaction = scan->pass.redaction;
+
+    if (!may_erase(scan, key) || (change != NULL && !redacted_is(change->before) &&
+                                     !value_set_has(&redaction->edited_stubs, key))) {
         return ERR_OK;
     }
-    *is_masked = true;
-    operation->payload = payload.masked;
-    /* A delta with a masked map key would not apply, so store the whole object. */
-    if (payload.has_key && change != NULL) {
-        operation->kind = OPERATION_PUT;
-        operation->uid = object_uid(change->after);
-        operation->payload = after.masked.size > 0 ? after.masked : object_body(change->after);
+    /* The versions from which the values were selected may be erased already. */
+    *out_is_found = redaction_has_lost_text(change) && bytes_are_equal(key, redaction->options.key);
+    return *out_is_found ? ERR_OK
+                         : redaction_lines_find(&scan->lines, redaction, delta, out_is_found);
+}
+
+/* Whether a string with a value is so large that a later version may be an edit of it. */
+static bool has_large_string(const struct holder *holder)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, holder->mask.strings);
+    while (reader.at < reader.size && pack_reader_result(&reader) == ERR_OK) {
+        pack_read_skip(&reader);
+        if (pack_read_uint(&reader, UINT32_MAX) >= DELTA_SEQUENCE_SIZE_MIN / 4) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Record whether the operation may have computed its result from a string with a value. */
+static enum err note_dependence(
+    struct scan *scan, struct holder *holder, const struct operation *operation, bool is_stub)
+{
+    const bool is_purged = redaction_is_purged(operation);
+
+    if (!is_holding(holder) ||
+        !(is_purged ? has_large_string(holder) : redaction_edits_text(operation))) {
+        return ERR_OK;
+    }
+    holder->is_text_base = !is_stub;
+    return is_stub ? value_set_add(&scan->pass.redaction->edited_stubs, holder->mask.key) : ERR_OK;
+}
+
+/* Make the first version without the values independent of the versions before it. */
+static bool restore(struct holder *holder, struct operation *operation, const struct change *change)
+{
+    if (holder == NULL || !holder->is_text_base || is_holding(holder)) {
+        return false;
+    }
+    holder->is_text_base = false;
+    if (operation->kind != OPERATION_DELTA) {
+        return false;
+    }
+    put_whole(operation, change, bytes_of(NULL, 0));
+    return true;
+}
+
+/* Mask the operation's payload. `change` is its effect; NULL: it had none, or none is known. */
+static enum err mask_operation(struct scan *scan, struct operation *operation,
+    const struct change *change, struct rewrite *rewrite)
+{
+    struct redaction *redaction = scan->pass.redaction;
+    const bool is_text_edit = redaction_edits_text(operation);
+    const bool is_replayed = scan->index == replay_index(scan->pass.replay);
+    const bool is_stub = change != NULL && change->after != NULL && redacted_is_stub(change->after);
+    struct redaction_masking payload, after = {0};
+    struct object_key_bytes encoded;
+    struct holder *holder;
+    struct bytes key;
+    bool has_part = false, is_restored, needs_put, avoids_put, was_holding;
+
+    TRY(object_key_encode(&operation->key, &encoded));
+    key = object_key_bytes_of(&encoded);
+    holder = map_get(&scan->holders, key);
+    was_holding = is_holding(holder);
+    redaction->has_stubs |= redaction_is_purged(operation);
+    if (change != NULL) {
+        TRY(note_dependence(scan, holder, operation, is_stub));
+    }
+    avoids_put = is_stub || value_set_has(&redaction->edited_stubs, key);
+    TRY(mask_object(scan, key, find_uid(scan, operation, key), operation->payload, &payload));
+    if (change != NULL && (payload.masked.size > 0 || is_text_edit || was_holding)) {
+        TRY(track(scan, key, change->after, change->revision, &after));
+    }
+    if (is_text_edit) {
+        TRY(find_part(scan, key, operation->payload, change, &has_part));
+        has_part |= after.masked.size > 0 && !(avoids_put && was_holding);
+    }
+    is_restored = change != NULL && !avoids_put && restore(holder, operation, change);
+    rewrite->is_restored |= is_restored;
+    if (payload.masked.size == 0 && !has_part) {
+        return ERR_OK;
+    }
+    rewrite->is_masked = true;
+    needs_put = payload.has_key || is_text_edit || is_restored; /* A masked delta would fail. */
+    if (change != NULL ? (is_stub && needs_put) || value_set_has(&redaction->edited_stubs, key)
+                       : is_text_edit && !is_replayed) {
+        rewrite->lacks_base = true; /* A backup would apply a put of the stub to the real object. */
+    } else if (change != NULL && needs_put) {
+        put_whole(operation, change, after.masked);
+    } else {
+        operation->payload =
+            has_part ? bytes_of(failing_delta, sizeof failing_delta) : payload.masked;
     }
     return report(
         scan, (struct redaction_copy){
@@ -327,11 +428,11 @@ static enum err make_replacement(
 }
 
 static enum err replace_command(struct scan *scan, const struct command_body *body,
-    struct bytes guards, struct bytes origin, struct redaction_entry entry)
+    struct bytes guards, struct bytes origin, struct redaction_entry entry, bool can_wait)
 {
     AUTO(buffer_deinit) struct buffer remains = {.size_max = COMMAND_WHOLE_MAX};
 
-    entry.is_stripped = !scan->pass.redaction->options.has_replacements ||
+    entry.is_stripped = entry.lacks_base || !scan->pass.redaction->options.has_replacements ||
                         make_replacement(scan, guards, origin, &remains) != ERR_OK ||
                         remains.size > REMAINS_MAX;
     if (entry.is_stripped) {
@@ -339,7 +440,7 @@ static enum err replace_command(struct scan *scan, const struct command_body *bo
         TRY(command_body_strip(body, &remains));
     }
     entry.remains = buffer_bytes(&remains);
-    return add_entry(scan, entry);
+    return add_entry(scan, entry, can_wait);
 }
 
 static bool has_erasable(const struct scan *scan)
@@ -363,13 +464,13 @@ static enum err scan_command(struct scan *scan, const struct command_body *body,
     struct redaction_masking origin = {.text_max = ORIGIN_TEXT_MAX};
     struct command_reader reader;
     struct operation operation;
-    bool is_masked = false;
+    struct rewrite rewrite = {0};
 
     buffer_clear(&scan->operations);
     command_body_read(body, &reader);
     for (uint32_t i = 0; command_reader_next(&reader, &operation); i++) {
         TRY(mask_operation(
-            scan, &operation, i < changes->count ? &changes->items[i] : NULL, &is_masked));
+            scan, &operation, i < changes->count ? &changes->items[i] : NULL, &rewrite));
         TRY(buffer_append(&scan->operations, &operation, sizeof operation));
     }
     if (command_reader_end(&reader) != ERR_OK) {
@@ -383,11 +484,14 @@ static enum err scan_command(struct scan *scan, const struct command_body *body,
         TRY(report(
             scan, (struct redaction_copy){.place = REDACTION_REQUEST, .index = entry.index}));
     }
-    if (!is_masked && origin.masked.size == 0) {
+    if (!rewrite.is_masked && !rewrite.is_restored && origin.masked.size == 0) {
         return ERR_OK;
     }
+    entry.is_first = rewrite.is_restored && !rewrite.is_masked;
+    entry.lacks_base = rewrite.lacks_base;
     return replace_command(scan, body, reader.guards,
-        reader.origin.size > 0 ? reader.origin : bytes_of(no_origin, 1), entry);
+        reader.origin.size > 0 ? reader.origin : bytes_of(no_origin, 1), entry,
+        !rewrite.is_restored);
 }
 
 /* Whether the entry's effect matters, or a payload cannot be decrypted with the state so far. */
@@ -409,7 +513,7 @@ static bool needs_state(struct scan *scan, const struct command_body *body)
         key = object_key_bytes_of(&encoded);
         holder = map_get(&scan->holders, key);
         masking.uid = find_uid(scan, &operation, key);
-        if ((holder != NULL && holder->mask.strings.size > 0) ||
+        if (is_holding(holder) || redaction_edits_text(&operation) ||
             redaction_mask(&scan->pass, operation.payload, &masking) != ERR_OK ||
             masking.is_partial || (masking.masked.size > 0 && may_erase(scan, key))) {
             return true;
@@ -496,7 +600,8 @@ static enum err scan_purge(struct scan *scan, struct bytes body, bool has_taken)
     for (uint32_t i = 0; has_value && i < purge.count; i++) {
         if (!is_superseded[i] && find_entry(scan, purge.indices[i]) == NULL) {
             TRY(add_entry(scan,
-                (struct redaction_entry){.index = purge.indices[i], .remains = purge.taken[i]}));
+                (struct redaction_entry){.index = purge.indices[i], .remains = purge.taken[i]},
+                true));
         }
     }
     return has_value ? add_bare_entry(scan, REDACTION_EARLIER) : ERR_OK;
@@ -620,7 +725,7 @@ static enum err report_live(struct scan *scan)
         /* Objects of later rounds were not tracked, nor values whose entry was purged. */
         TRY(redacted_is_stub(object) ? scan_stub(scan, key) : scan_live(scan, object));
         holder = map_get(&scan->holders, key);
-        if (holder != NULL && holder->mask.strings.size > 0) {
+        if (is_holding(holder)) {
             TRY(report(scan, (struct redaction_copy){
                                  .place = REDACTION_LIVE, .key = key, .fields = holder->fields}));
         }

@@ -17,6 +17,7 @@ struct selection {
     struct buffer path, decoded;
     uint64_t fields_found; /* A bit for each of the options' fields. */
     bool has_version;
+    bool has_lost_text; /* A version has a placeholder, because it edits an erased string. */
 };
 
 static void selection_deinit(struct selection *selection)
@@ -146,7 +147,8 @@ static enum err on_version(struct redaction_pass *pass, const struct object *obj
     return add_values(selection, object, &selection->past);
 }
 
-static bool may_change(const struct archive_entry *entry, struct bytes key)
+/* `out_text_edit` gets the position of the operation if it edits a string. */
+static bool may_change(const struct archive_entry *entry, struct bytes key, uint32_t *out_text_edit)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
     struct object_key_bytes encoded;
@@ -158,9 +160,10 @@ static bool may_change(const struct archive_entry *entry, struct bytes key)
     }
     command_body_open_entry(&body, entry_header_kind(entry->entry.header), entry);
     command_body_read(&body, &reader);
-    while (command_reader_next(&reader, &operation)) {
+    for (uint32_t i = 0; command_reader_next(&reader, &operation); i++) {
         if (object_key_encode(&operation.key, &encoded) == ERR_OK &&
             bytes_are_equal(object_key_bytes_of(&encoded), key)) {
+            *out_text_edit = redaction_edits_text(&operation) ? i : *out_text_edit;
             return true;
         }
     }
@@ -169,14 +172,18 @@ static bool may_change(const struct archive_entry *entry, struct bytes key)
 
 static enum err on_entry(struct redaction_pass *pass, const struct archive_entry *entry)
 {
-    const struct selection *selection = (struct selection *)(void *)pass;
+    struct selection *selection = (struct selection *)(void *)pass;
     const uint32_t before = selection->past.values.count;
+    uint32_t text_edit = UINT32_MAX;
 
-    if (may_change(entry, pass->redaction->options.key)) {
+    if (may_change(entry, pass->redaction->options.key, &text_edit)) {
         TRY(redaction_pass_catch_up(pass));
     }
     for (uint32_t i = 0; i < pass->changes.count; i++) {
-        TRY(on_version(pass, pass->changes.items[i].after));
+        const struct change *change = &pass->changes.items[i];
+
+        selection->has_lost_text |= i == text_edit && redaction_has_lost_text(change);
+        TRY(on_version(pass, change->after));
     }
     if (selection->past.values.count > before && redaction_is_specific(pass->redaction)) {
         TRY(buffer_append(&pass->redaction->sources, &entry->index, sizeof entry->index));
@@ -235,6 +242,9 @@ static enum err choose(struct selection *selection, struct error *error)
     redaction->has_current = has_fields && skips_current && redaction->values.values.count > 0 &&
                              selection->current.values.count > 0;
     TRY(err);
+    if (selection->has_lost_text) { /* The scan erases the edits of those. */
+        return ERR_OK;
+    }
     if (has_fields && redaction->values.values.count == 0 && !redaction->is_backup) {
         /* The fields have no former values, so select the current ones. The plan will report them
          * as still live. */
@@ -247,7 +257,9 @@ static enum err choose(struct selection *selection, struct error *error)
                : ERR_OK;
 }
 
-enum err redaction_select(struct redaction *redaction, struct error *error)
+/* ERR_STALE: repeat it with `is_exhaustive`, because an interrupted redaction may have erased the
+ * string only from a snapshot so far. */
+static enum err select_once(struct redaction *redaction, struct error *error)
 {
     const struct redaction_options *options = &redaction->options;
     AUTO(object_release) struct object *live = NULL;
@@ -262,6 +274,9 @@ enum err redaction_select(struct redaction *redaction, struct error *error)
     value_set_init(&selection.current, REDACTION_SIZE_MAX);
     TRY(err);
     TRY(redaction_pass_run(&selection.pass));
+    if (selection.has_lost_text && !options->is_exhaustive) {
+        return ERR_STALE;
+    }
     if (!selection.has_version) {
         return error_set(error, ERR_NOT_FOUND, "the log has no version of the object%s",
             options->to != 0 ? " up to that revision" : "");
@@ -272,4 +287,16 @@ enum err redaction_select(struct redaction *redaction, struct error *error)
         TRY(add_values(&selection, live, &selection.current));
     }
     return choose(&selection, error);
+}
+
+enum err redaction_select(struct redaction *redaction, struct error *error)
+{
+    enum err err = select_once(redaction, error);
+
+    if (err != ERR_STALE) {
+        return err;
+    }
+    redaction->options.is_exhaustive = true;
+    buffer_clear(&redaction->sources);
+    return select_once(redaction, error);
 }

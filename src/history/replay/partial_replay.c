@@ -202,6 +202,9 @@ static enum err apply(struct partial_replay *partial_replay, const struct log_fi
     if (is_purged) {
         redacted_substitute(&operation, before);
     }
+    if (operation.kind == OPERATION_DELTA && delta_edits_text(operation.payload)) {
+        (void)redacted_adapt_operation(&operation, before, &arena);
+    }
     err = operation.kind == OPERATION_PUT && operation.uid == NULL
               ? ERR_NOT_FOUND
               : reduce_operation(&partial_replay->map, &operation, one->revision, changes);

@@ -60,7 +60,7 @@ static void amounts_are_added_to_quantities_only(void **cmocka_state)
         "{'a':'text','b':{'c':1}}", "{'a':[4,'1'],'b':[4,'1']}", "{'a':'text','b':{'c':1}}");
     assert_becomes("{'a':'1'}", "{'a':[4,'text']}", "{'a':'1'}");
     assert_fails("{}", "{'a':[4,'1']}", ERR_CONFLICT);
-    assert_fails("{'a':'1'}", "{'a':[5,'1']}", ERR_MALFORMED);
+    assert_fails("{'a':'1'}", "{'a':[6,'1']}", ERR_MALFORMED);
 }
 
 static void what_is_not_edited_keeps_its_order_and_bytes(void **cmocka_state)

@@ -68,7 +68,7 @@ static enum err add_plan(struct backup_redactions *redactions, const struct reda
 }
 
 static enum err search_range(const struct pass *pass, const struct backup_history *history,
-    const struct backup_range *range, struct backup_redactions *redactions)
+    const struct backup_range *range, bool warns, struct backup_redactions *redactions)
 {
     AUTO(backup_archive_deinit)
     struct backup_archive archive = {.files = &pass->files,
@@ -83,13 +83,28 @@ static enum err search_range(const struct pass *pass, const struct backup_histor
         return redaction_select_backup(pass->redaction, &log);
     }
     TRY(redaction_plan_backup(pass->redaction, &log));
-    if (redact_command_count(pass->redaction, REDACTION_UNSEARCHED) > 0) {
+    if (warns && redact_command_count(pass->redaction, REDACTION_UNSEARCHED) > 0) {
         fprintf(stderr,
             "Warning: %zu objects in the backup were searched only in part, because "
             "they cannot be decrypted or are too large to decode.\n",
             redact_command_count(pass->redaction, REDACTION_UNSEARCHED));
     }
     return add_plan(redactions, pass->redaction);
+}
+
+/* The servers' masks do not fit an object that their history has only in part, and the backup's
+ * log has their replacements by now. Only a snapshot itself then shows that it has a value. */
+static void search_snapshots(const struct pass *pass, const struct backup_history *history,
+    uint64_t timeline, struct backup_redactions *redactions)
+{
+    for (size_t i = 0; pass->redaction->has_stubs && i < history->snapshots_count; i++) {
+        const struct backup_range range = {history->snapshots[i], history->snapshots[i]};
+
+        if (range.base.timeline == timeline) {
+            note_result(pass->backup, search_range(pass, history, &range, false, redactions),
+                pass->files.error);
+        }
+    }
 }
 
 static enum err visit_timeline(const struct pass *pass, uint64_t timeline)
@@ -104,10 +119,11 @@ static enum err visit_timeline(const struct pass *pass, uint64_t timeline)
         err = backup_redactions_load(&redactions, &pass->files, timeline, 0);
     }
     while (err == ERR_OK && backup_history_next(&history, &range)) {
-        note_result(
-            pass->backup, search_range(pass, &history, &range, &redactions), pass->files.error);
+        note_result(pass->backup, search_range(pass, &history, &range, true, &redactions),
+            pass->files.error);
     }
     if (err == ERR_OK && pass->erasure != NULL) {
+        search_snapshots(pass, &history, timeline, &redactions);
         err = backup_erasure_run(pass->erasure, &pass->files, &redactions, timeline);
     }
     note_result(pass->backup, redactions.unread.code, &redactions.unread);

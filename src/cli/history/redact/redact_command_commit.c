@@ -43,7 +43,8 @@ static enum err purge_batch(struct commit *commit, const struct buffer *all, siz
     for (; *next < count && purge.count < PURGE_MAX; ++*next) {
         size += entries[*next].remains.size;
         if (purge.count > 0 &&
-            (size > BATCH_SIZE || entries[*next].is_last != entries[first].is_last)) {
+            (size > BATCH_SIZE || entries[*next].is_first != entries[first].is_first ||
+                entries[*next].is_last != entries[first].is_last)) {
             break;
         }
         purge.indices[purge.count] = entries[*next].index;
@@ -97,14 +98,19 @@ enum err redact_command_commit(const struct redaction *redaction, struct console
         .planned = redaction->options.log->last_index,
         .error = error};
     const struct tombstone_mask *masks = (const void *)redaction->masks.base;
-    size_t count = redaction->masks.size / sizeof *masks;
+    const struct redaction_entry *entries = (const void *)redaction->entries.base;
+    const size_t masks_count = redaction->masks.size / sizeof *masks;
+    const size_t count = redaction->entries.size / sizeof *entries;
+    size_t entry = 0;
 
-    for (size_t next = 0; next < count;) {
-        TRY(mask_batch(&commit, masks, count, &next));
+    while (entry < count && entries[entry].is_first) {
+        TRY(purge_batch(&commit, &redaction->entries, &entry));
     }
-    count = redaction->entries.size / sizeof(struct redaction_entry);
-    for (size_t next = 0; next < count;) {
-        TRY(purge_batch(&commit, &redaction->entries, &next));
+    for (size_t mask = 0; mask < masks_count;) {
+        TRY(mask_batch(&commit, masks, masks_count, &mask));
+    }
+    while (entry < count) {
+        TRY(purge_batch(&commit, &redaction->entries, &entry));
     }
     if (redaction->source_mask.key.size > 0) {
         TRY(mask_batch(&commit, &redaction->source_mask, 1, &(size_t){0}));

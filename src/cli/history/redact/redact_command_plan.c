@@ -105,7 +105,12 @@ void redact_command_print_erased(struct redaction *redaction, const struct view 
             redaction->unlisted_stripped);
     }
     for (size_t i = 0; i < redaction->entries.size / sizeof *entries; i++) {
-        if (entries[i].is_stripped) {
+        if (entries[i].lacks_base) {
+            printf("Entry %" PRIu64 " loses the data of all its objects: it builds on a purged "
+                   "entry. A backup can then not restore the points from there to its next "
+                   "snapshot.\n",
+                entries[i].index);
+        } else if (entries[i].is_stripped) {
             printf("Entry %" PRIu64 " loses the data of all its objects: %s.\n", entries[i].index,
                 redaction->options.has_replacements ? "it is too large to rewrite"
                                                     : "not all servers run version 0.5.0 or newer");

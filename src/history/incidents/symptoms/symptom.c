@@ -174,7 +174,7 @@ static struct symptom_report read_endpoints(const struct object *object, struct 
 /* -- Writes ------------------------------------------------------------------------------------ */
 
 /* Whether `payload` contains any of `words`. This also works for deltas, because they always store
- * a changed string in full. */
+ * a short string in full if it changes. */
 static bool mentions_any(struct bytes payload, const char *const *words)
 {
     while (*words != NULL && !text_contains(payload, *words)) {

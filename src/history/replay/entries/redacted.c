@@ -285,7 +285,11 @@ bool redacted_adapt_operation(
     AUTO(buffer_deinit) struct buffer edited = {.size_max = OBJECT_BODY_MAX};
     const uint8_t *copy = NULL;
 
-    if (operation->kind != OPERATION_DELTA || before == NULL || !redacted_is_stub(before) ||
+    if (operation->kind != OPERATION_DELTA || before == NULL || !redacted_is_stub(before)) {
+        return false;
+    }
+    /* The edit of a partly known string would apply, but lose its new lines. */
+    if (!(has_text(before, REDACTED_VALUE) && delta_edits_text(operation->payload)) &&
         delta_apply(object_body(before), operation->payload, &edited) == ERR_OK) {
         return false;
     }

@@ -16,10 +16,10 @@
 #include "base/map.h"
 #include "history/replay/entries/command_body.h"
 #include "history/replay/past_log.h"
+#include "state/sequence/text_edit.h"
 #include "state/state.h"
 
 #define REDACTED_ANNOTATION "reckon.dev/redacted"
-#define REDACTED_VALUE "RedactedByReckon" /* Also valid as base64, which some fields must be. */
 
 #define REDACTED_CACHED 4
 

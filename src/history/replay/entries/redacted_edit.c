@@ -71,6 +71,37 @@ static struct doc *get_or_add(
     return tree->err == ERR_OK ? &container->elements[index] : NULL;
 }
 
+/* If the stub lacks the old string, only the new lines are known. */
+static void edit_text(struct editor *editor, struct doc *target)
+{
+    AUTO(buffer_deinit) struct buffer result = {.size_max = OBJECT_BODY_MAX};
+    const struct bytes edit = pack_read_value(&editor->delta);
+    const struct bytes before =
+        target != NULL && target->type == DOC_STRING ? doc_bytes(target) : bytes_of(NULL, 0);
+    struct pack_writer writer;
+    struct pack_reader reader;
+    struct bytes text;
+
+    pack_writer_init(&writer, &result);
+    if (before.size > 0 && !text_edit_is_redacted(before) &&
+        text_edit_apply(before, edit, &writer) == ERR_OK) {
+        pack_reader_init(&reader, buffer_bytes(&result));
+        text = pack_read_str(&reader, result.size);
+    } else {
+        buffer_clear(&result);
+        if (text_edit_outline(edit, &result) != ERR_OK) {
+            pack_reader_fail(&editor->delta, ERR_MALFORMED);
+        }
+        text = buffer_bytes(&result);
+    }
+    text.base = arena_copy(editor->tree.arena, text);
+    if (text.base == NULL) {
+        pack_reader_fail(&editor->delta, ERR_NO_MEMORY);
+    } else if (target != NULL) {
+        *target = doc_string(text);
+    }
+}
+
 static void apply_edit(struct editor *editor, struct edit_frame *frame)
 {
     struct pack_reader *delta = &editor->delta;
@@ -79,7 +110,7 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
     struct bytes key = is_member ? pack_read_str(delta, OBJECT_BODY_MAX) : bytes_of(NULL, 0);
     uint64_t index = is_member ? 0 : pack_read_uint(delta, OBJECT_BODY_MAX) - frame->removed;
     uint32_t values = pack_read_array(delta, 4);
-    uint64_t edit = pack_read_uint(delta, EDIT_ADD);
+    uint64_t edit = pack_read_uint(delta, EDIT_TEXT);
 
     if (index > OBJECT_BODY_MAX || pack_reader_result(delta) != ERR_OK) {
         pack_reader_fail(delta, ERR_MALFORMED);
@@ -92,6 +123,10 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
     if (edit == EDIT_REMOVE) {
         remove_item(container, index);
         frame->removed++;
+        return;
+    }
+    if (edit == EDIT_TEXT) {
+        edit_text(editor, get_or_add(&editor->tree, container, key, index, false));
         return;
     }
     if (edit == EDIT_ADD) { /* The sum is unknown, because the stub lacks some of the usage. */

@@ -118,30 +118,45 @@ static inline void commit_mask(const struct tombstone_mask *mask)
     assert_int_equal(history_rig_write_body(&rig, COMMAND_ORIGIN, buffer_bytes(&body)), ERR_OK);
 }
 
+/* Commit the entries of one phase from `first` on, and return the next one. */
+static inline size_t commit_batch(size_t first, size_t count_max)
+{
+    static struct purge purge = {.has_taken = true};
+    const struct redaction_entry *entries = (const void *)redaction.entries.base;
+    size_t count = redaction.entries.size / sizeof *entries, next = first;
+
+    for (purge.count = 0;
+         next < count && next < count_max && entries[next].is_first == entries[first].is_first &&
+         entries[next].is_last == entries[first].is_last;
+         next++) {
+        purge.indices[purge.count] = entries[next].index;
+        purge.taken[purge.count++] = entries[next].remains;
+    }
+    history_rig_purge(&rig, &purge);
+    return next;
+}
+
 /*
  * Carry out the plan, as `reckon redact` and the servers would, but stop after `count_max` entries.
  * Returns whether the redaction is complete.
  */
 static inline bool commit(size_t count_max)
 {
-    static struct purge purge = {.has_taken = true};
     const struct redaction_entry *entries = (const void *)redaction.entries.base;
     const struct tombstone_mask *masks = (const void *)redaction.masks.base;
     size_t count = redaction.entries.size / sizeof *entries, done = 0;
 
     assert_string_equal(copies(REDACTION_LIVE), "");
-    for (size_t i = 0; i < redaction.masks.size / sizeof *masks; i++) {
+    while (done < count && done < count_max && entries[done].is_first) {
+        done = commit_batch(done, count_max);
+    }
+    for (size_t i = 0;
+         (done == count || !entries[done].is_first) && i < redaction.masks.size / sizeof *masks;
+         i++) {
         commit_mask(&masks[i]);
     }
     while (done < count && done < count_max) {
-        const bool is_last = entries[done].is_last;
-
-        for (purge.count = 0; done < count && done < count_max && entries[done].is_last == is_last;
-             done++) {
-            purge.indices[purge.count] = entries[done].index;
-            purge.taken[purge.count++] = entries[done].remains;
-        }
-        history_rig_purge(&rig, &purge);
+        done = commit_batch(done, count_max);
     }
     if (done == count && redaction.source_mask.key.size > 0) {
         commit_mask(&redaction.source_mask);

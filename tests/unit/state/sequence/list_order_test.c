@@ -48,18 +48,19 @@ TEST(a_stub_gets_placeholders_for_the_items_that_it_lacks)
     AUTO(buffer_deinit) struct buffer stub = {.size_max = 1000}, delta = {.size_max = 1000};
     AUTO(buffer_deinit) struct buffer out = {.size_max = 1000};
 
-    assert_int_equal(redacted_edit(packed(&stub, "{'l':['a']}"),
-                         packed(&delta, "{'l':[3,{},['x'],[[2,1],[0,2]]]}"), &out),
+    assert_int_equal(
+        redacted_edit(packed(&stub, "{'l':['a']}"),
+            packed(&delta, "{'l':[3,{},['x'],[[2,1],[0,2]]],'t':[5,[[0,9],'y']]}"), &out),
         ERR_OK);
     assert_true(bytes_are_equal(buffer_bytes(&out),
-        packed(&stub, "{'l':['x','a','RedactedByReckon'],"
+        packed(&stub, "{'l':['x','a','RedactedByReckon'],'t':'RedactedByReckon\ny',"
                       "'metadata':{'annotations':{'reckon.dev/redacted':'true'}}}")));
 }
 
 /* Every later release must compute the same bytes from this entry. */
-TEST(a_stored_order_gives_the_same_list)
+TEST(a_stored_order_and_text_edit_give_the_same_object)
 {
-    AUTO(buffer_deinit) struct buffer golden = golden_file_read("body-1-order.bin");
+    AUTO(buffer_deinit) struct buffer golden = golden_file_read("body-1-sequences.bin");
     AUTO(buffer_deinit) struct buffer body = {.size_max = 1000}, out = {.size_max = 1000};
     struct command_reader reader;
     struct operation operation;
@@ -67,9 +68,11 @@ TEST(a_stored_order_gives_the_same_list)
     command_reader_init(&reader, buffer_bytes(&golden));
     assert_true(command_reader_next(&reader, &operation));
     assert_int_equal(command_reader_end(&reader), ERR_OK);
-    assert_int_equal(
-        delta_apply(packed(&body, "{'list':['a','b','c']}"), operation.payload, &out), ERR_OK);
-    assert_true(bytes_are_equal(buffer_bytes(&out), packed(&body, "{'list':['c','d','a']}")));
+    assert_int_equal(delta_apply(packed(&body, "{'list':['a','b','c'],'text':'one\ntwo\nthree\n'}"),
+                         operation.payload, &out),
+        ERR_OK);
+    assert_true(bytes_are_equal(
+        buffer_bytes(&out), packed(&body, "{'list':['c','d','a'],'text':'one\n2\nthree\n'}")));
 }
 
 struct item {

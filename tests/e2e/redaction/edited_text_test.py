@@ -1,0 +1,97 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""A redaction of files that the log has as changed lines, some of them after a purge. No snapshot
+of the backup keeps the value, and restores give the versions without it unchanged.
+
+    edited_text_test.py RECKON
+"""
+
+import json
+import subprocess
+import sys
+import tempfile
+
+from tests.e2e.backup_history_test import CONFIGMAPS, wait_until_shipped, write
+from tests.e2e.redaction.backup_test import PLACEHOLDER, expect_clean, restore, snapshot_revisions
+from tests.e2e.server_group import Group, enter, expect, wait_for
+
+VALUE = "leaked-password"
+# The step whose entry is purged. "short" has a string that is always logged whole.
+PURGED = {"kept": None, "before": 1, "at": 2, "during": 3, "after": 5, "short": 1}
+STEPS = [(1, "first"), (2, "second"), (3, VALUE), (4, "third"), (3, "fixed"), (5, "fourth"),
+         (6, "last")]
+
+
+def text_of(name, step):
+    lines = ["setting-%d: true" % number for number in range(8 if name == "short" else 200)]
+    for place, line in STEPS[:step + 1]:
+        lines[place] = line
+    return "\n".join(lines) + "\n"
+
+
+def read(group, number, name, prefix=""):
+    code, text = group.ask(number, "GET", "%s%s/%s" % (prefix, CONFIGMAPS, name))
+    expect(code == 200, text)
+    return json.loads(text)["data"]["a"]
+
+
+def await_snapshot(group, backup, revision):
+    wait_for("a snapshot follows revision %d" % revision, lambda: write(
+        group, 1, "filler", str(revision)) and max(snapshot_revisions(backup) + [0]) >= revision)
+    return max(snapshot_revisions(backup))
+
+
+def check_restore(group, backup, step, *flags):
+    done = restore(group, backup, *flags)
+    expect(done.returncode == 0, done)
+    expect_clean(group)
+    group.start(2)
+    wait_for("the API answers", lambda: group.ask(2, "GET", CONFIGMAPS)[0] == 200)
+    for name in PURGED:
+        wanted, text = text_of(name, step), read(group, 2, name)
+        expect(text in ([PLACEHOLDER, wanted.replace(VALUE, PLACEHOLDER)] if VALUE in wanted
+                        else [wanted]), (name, step, text[:200]))
+    group.kill(2)
+
+
+def run(group):
+    backup = group.folder + "/backup"
+    group.begin(1)
+    group.kill(1)
+    group.start(1, "--backup-to", backup, "--backup-snapshot-interval", "1s")
+    wait_for("the API answers", lambda: write(group, 1, "filler", ""))
+    revisions, snapshots = [], {}
+    for step in range(len(STEPS)):
+        revisions.append({name: write(group, 1, name, text_of(name, step)) for name in PURGED})
+        if step in (3, 4):
+            snapshots[step] = await_snapshot(group, backup, max(revisions[step].values()))
+    wait_until_shipped(group, 1)
+    for name, step in PURGED.items():
+        if step is not None:
+            group.run(1, "log", "purge", "--revision", str(revisions[step][name]), "--yes")
+    expect(read(group, 1, "before", "/at/%d" % revisions[2]["before"]) ==
+           "%s\n%s\n%s\n" % (PLACEHOLDER, VALUE, PLACEHOLDER), "a purge leaves the later lines")
+
+    done = subprocess.run([group.reckon, "redact", "--value-stdin", "--yes", "--data",
+                           group.data(1)], input=VALUE, text=True, capture_output=True, check=False)
+    expect(done.returncode == 0 and "it builds on a purged entry" in done.stdout, done)
+    for step, written in enumerate(revisions):
+        for name, revision in written.items():
+            expect(VALUE not in group.ask(1, "GET", "/at/%d%s" % (revision, CONFIGMAPS))[1], name)
+        expect(read(group, 1, "kept", "/at/%d" % written["kept"]) ==
+               text_of("kept", step).replace(VALUE, PLACEHOLDER), step)
+    group.kill(1)
+    for step, revision in snapshots.items():
+        check_restore(group, backup, step, "--to", revision, "--since", revision)
+    check_restore(group, backup, len(STEPS) - 1)
+
+
+def main():
+    enter()
+    with tempfile.TemporaryDirectory(prefix="reckon-backup-") as folder, Group(
+            sys.argv[1], folder, "--journal-size", "16") as group:
+        run(group)
+
+
+if __name__ == "__main__":
+    main()
