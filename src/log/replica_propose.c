@@ -331,21 +331,27 @@ static enum err admit(struct replica *replica, struct proposal *proposal, uint32
 /* A redaction's replacements repeat the rest of each entry, so they would bring back what a later
  * erasure has removed. Its cause is the last entry that its plan has seen. The refusal must precede
  * the log, which would otherwise keep those replacements. */
-static enum err check_redaction(const struct replica *replica, const struct proposal *proposal)
+static enum err check_redaction(
+    const struct replica *replica, const struct proposal *proposal, uint32_t operations)
 {
+    const struct machine_ops *ops = replica->machine->ops;
     struct pack_reader reader;
-    uint64_t planned;
 
-    if (proposal->kind != COMMAND_REDACTION) {
+    if (operations > 0) {
         return ERR_OK;
     }
     pack_reader_init(&reader, proposal->causes);
     (void)pack_read_array(&reader, UINT32_MAX);
     if (pack_read_array(&reader, ENTRY_CAUSES_MAX) == 0) {
-        return ERR_OK;
+        return ops->admit_uncaused == NULL ? ERR_OK
+                                           : ops->admit_uncaused(replica->machine, proposal->kind,
+                                                 bytes_of(proposal->body.base + ENTRY_SALT_SIZE,
+                                                     proposal->body.size - ENTRY_SALT_SIZE));
     }
-    planned = pack_read_uint(&reader, UINT64_MAX);
-    return planned < replica->erasure_index ? ERR_CONFLICT : ERR_OK;
+    return proposal->kind == COMMAND_REDACTION &&
+                   pack_read_uint(&reader, UINT64_MAX) < replica->erasure_index
+               ? ERR_CONFLICT
+               : ERR_OK;
 }
 
 /* As the leader, take in a proposal whose link is in no list. */
@@ -382,7 +388,7 @@ static enum err lead(struct replica *replica, struct proposal *proposal)
     note_since(replica, proposal);
     err = judge_age(replica, proposal, now_ms);
     if (err == ERR_OK) {
-        err = check_redaction(replica, proposal);
+        err = check_redaction(replica, proposal, parts.operations);
     }
     if (err == ERR_OK) {
         err = admit(replica, proposal, parts.operations, &growth, &replacement);

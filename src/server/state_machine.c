@@ -13,6 +13,7 @@
 #include "server/state_query.h"
 #include "state/command_pack.h"
 #include "state/image.h"
+#include "state/level.h"
 #include "state/quota/quota_ledger.h"
 #include "state/size_quota.h"
 
@@ -180,6 +181,34 @@ static enum err admit(
 
     return err == ERR_OK && command_body_is(command->kind) ? admit_charges(of(machine), command)
                                                            : err;
+}
+
+static bool has_replacement(struct bytes body)
+{
+    struct purge purge;
+
+    if (purge_decode(body, true, &purge) != ERR_OK) {
+        return false;
+    }
+    for (uint32_t i = 0; i < purge.count; i++) {
+        if (command_body_is_replacement(purge.taken[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A redaction without a cause is from a client before 0.9.0. It cannot replay the edits of lists
+ * and strings, so its masks and replacements would miss copies and damage later versions. */
+static enum err admit_uncaused(struct machine *machine, uint32_t kind, struct bytes body)
+{
+    struct origin marker;
+    const bool is_redaction = kind == COMMAND_REDACTION
+                                  ? has_replacement(body)
+                                  : marker_of(kind, body, &marker) && marker.tombstone.key.size > 0;
+
+    return is_redaction && state_stat(of(machine)->state).level >= LEVEL_SEQUENCES ? ERR_VERSION
+                                                                                   : ERR_OK;
 }
 
 static struct machine_usage usage(struct machine *machine)
@@ -363,6 +392,7 @@ static void install_abort(struct machine *machine)
 
 static const struct machine_ops ops = {
     .admit = admit,
+    .admit_uncaused = admit_uncaused,
     .usage = usage,
     .apply = apply,
     .is_ready = is_ready,

@@ -43,10 +43,18 @@ bool delta_edits_text(struct bytes delta);
 MUST_USE enum err delta_make(struct bytes before, struct bytes after, unsigned level,
     struct arena *arena, struct buffer *out_delta);
 
+/* Which edits a delta may use. */
+struct delta_format {
+    unsigned level; /* The cluster's. */
+    /* Only for one object of an entry, because a redaction replaces the edit by the whole object.
+     */
+    bool edits_text;
+};
+
 /* The same into an empty buffer, for bodies that are known to be well-formed. The delta is usable
  * if it has less than half the size of `after`, and applying it was seen to give `after`, within
  * the buffer's limit. */
-MUST_USE enum err delta_make_checked(struct bytes before, struct bytes after, unsigned level,
-    struct arena *arena, struct buffer *out_delta, bool *out_is_usable);
+MUST_USE enum err delta_make_checked(struct bytes before, struct bytes after,
+    struct delta_format format, struct arena *arena, struct buffer *out_delta, bool *out_is_usable);
 
 #endif

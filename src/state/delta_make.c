@@ -55,7 +55,7 @@ struct additions {
 
 struct making {
     struct bytes unchecked; /* The old version, until it has been searched for redactions. */
-    bool is_redacted;
+    bool sets_strings;
     unsigned level;
     struct arena *arena;
     struct buffer scratch; /* For pack_parts(). */
@@ -410,9 +410,9 @@ static void try_text_edit(struct making *making, struct bytes before, struct edi
     const struct bytes from = text_of(before), to = text_of(edit->packed);
     struct pack_writer writer;
 
-    making->is_redacted |= text_edit_is_redacted(making->unchecked);
+    making->sets_strings |= text_edit_is_redacted(making->unchecked);
     making->unchecked.size = 0;
-    if (from.size == 0 || to.size == 0 || making->is_redacted) {
+    if (from.size == 0 || to.size == 0 || making->sets_strings) {
         return;
     }
     buffer_clear(&making->scratch);
@@ -527,12 +527,15 @@ enum err delta_make(struct bytes before, struct bytes after, unsigned level, str
     return making.err;
 }
 
-enum err delta_make_checked(struct bytes before, struct bytes after, unsigned level,
+enum err delta_make_checked(struct bytes before, struct bytes after, struct delta_format format,
     struct arena *arena, struct buffer *out_delta, bool *out_is_usable)
 {
     AUTO(buffer_deinit) struct buffer applied = {.size_max = out_delta->size_max};
-    struct making making = {
-        .unchecked = before, .level = level, .arena = arena, .scratch.size_max = DOC_SIZE_MAX};
+    struct making making = {.unchecked = before,
+        .sets_strings = !format.edits_text,
+        .level = format.level,
+        .arena = arena,
+        .scratch.size_max = DOC_SIZE_MAX};
     struct pieces wanted = make(&making, before, after, out_delta);
     enum err err = making.err;
 

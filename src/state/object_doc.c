@@ -205,8 +205,8 @@ enum err object_doc_pack(const struct doc *doc, struct arena *arena, struct buff
     return tree.err != ERR_OK ? tree.err : doc_msgpack_encode(&stored, DOC_WALK_AS_IS, out_body);
 }
 
-enum err object_doc_pack_change(const struct object *before, const struct doc *doc, unsigned level,
-    struct arena *arena, struct buffer *out_payload, bool *out_is_delta)
+enum err object_doc_pack_change(const struct object *before, const struct doc *doc,
+    struct delta_format format, struct arena *arena, struct buffer *out_payload, bool *out_is_delta)
 {
     AUTO(buffer_deinit) struct buffer body = {0};
     AUTO(buffer_deinit) struct buffer delta = {0};
@@ -223,7 +223,7 @@ enum err object_doc_pack_change(const struct object *before, const struct doc *d
         return err;
     }
     err = delta_make_checked(
-        object_body(before), buffer_bytes(&body), level, arena, &delta, out_is_delta);
+        object_body(before), buffer_bytes(&body), format, arena, &delta, out_is_delta);
     if (*out_is_delta) {
         chosen = &delta;
     } else if (err == ERR_TOO_BIG || err == ERR_TOO_DEEP || err == ERR_MALFORMED) {

@@ -13,6 +13,7 @@
 
 #include "base/buffer.h"
 #include "schema/schema.h"
+#include "state/delta.h"
 #include "state/object.h"
 #include "state/object_key.h"
 
@@ -39,10 +40,10 @@ const struct schema_kind *object_doc_kind(const struct object_key *key);
 struct bytes object_doc_version(const struct schema_kind *kind, struct arena *arena);
 
 /* Append what makes `before` the object that `doc` says: a delta where that is much shorter, else
- * the body as object_doc_pack() writes it; `out_is_delta` says which. `level` is the cluster's.
- * Errors as above. */
+ * the body as object_doc_pack() writes it; `out_is_delta` says which. Errors as above. */
 MUST_USE enum err object_doc_pack_change(const struct object *before, const struct doc *doc,
-    unsigned level, struct arena *arena, struct buffer *out_payload, bool *out_is_delta);
+    struct delta_format format, struct arena *arena, struct buffer *out_payload,
+    bool *out_is_delta);
 
 /* A document with only its metadata, as PartialObjectMetadata. */
 MUST_USE enum err object_doc_metadata(

@@ -84,6 +84,14 @@ static const struct object *delta_base(const struct writing *writing, const stru
     return logged != NULL && object_revision(logged) == object_revision(before) ? logged : before;
 }
 
+/* Controllers and rollbacks write many objects in one entry. */
+static struct delta_format format_of(const struct writing *writing)
+{
+    return (struct delta_format){.level = view_level(writing->source.view),
+        .edits_text = writing->count == 0 && !writing->source.caller.is_controller &&
+                      writing->restored == NULL};
+}
+
 /* Encode the operation's payload: the whole object, or possibly a delta if it replaces `before`. */
 static enum err set_payload(struct writing *writing, const struct schema_kind *kind,
     const struct object *before, const struct doc *object, struct operation *operation)
@@ -107,7 +115,7 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
     }
     err = before == NULL ? object_doc_pack(&stored, arena, &payload)
                          : object_doc_pack_change(delta_base(writing, before), &stored,
-                               view_level(writing->source.view), arena, &payload, &is_delta);
+                               format_of(writing), arena, &payload, &is_delta);
     if (err == ERR_TOO_BIG) {
         writing->failure = failure_make(arena, (unsigned)err_http_code(err), err_reason(err),
             "the object is larger than the limit of %u MiB for a stored object, including its "

@@ -17,6 +17,7 @@ void redaction_init(struct redaction *redaction, const struct redaction_options 
     value_set_init(&redaction->values, REDACTION_SIZE_MAX);
     value_set_init(&redaction->kept, REDACTION_SIZE_MAX);
     value_set_init(&redaction->edited_stubs, REDACTION_SIZE_MAX);
+    value_set_init(&redaction->current_lines, REDACTION_SIZE_MAX);
     arena_init(&redaction->arena, REDACTION_SIZE_MAX);
 }
 
@@ -29,6 +30,7 @@ void redaction_deinit(struct redaction *redaction)
     value_set_deinit(&redaction->values);
     value_set_deinit(&redaction->kept);
     value_set_deinit(&redaction->edited_stubs);
+    value_set_deinit(&redaction->current_lines);
     arena_deinit(&redaction->arena);
     free(redaction->cache);
     redaction->cache = NULL;
@@ -194,6 +196,8 @@ enum err redaction_select_backup(struct redaction *redaction, const struct past_
 
 enum err redaction_plan_backup(struct redaction *redaction, const struct past_log *log)
 {
+    value_set_deinit(&redaction->edited_stubs); /* The backup has the purged writes. */
+    value_set_init(&redaction->edited_stubs, REDACTION_SIZE_MAX);
     return run_on_backup(redaction, log, scan_anew);
 }
 

@@ -106,6 +106,7 @@ struct redaction {
     struct value_set kept; /* Private: the keys of the objects that `keeps_live` leaves out. */
     /* Private: the keys of the purged objects in which an edit of a string follows a value. */
     struct value_set edited_stubs;
+    struct value_set current_lines; /* Private: the lines that the named object still has. */
     struct buffer sources; /* Private: the ascending indexes of the entries that set the values. */
     struct arena arena;    /* Private. */
 };

@@ -96,6 +96,11 @@ struct redaction_lines {
     bool is_collected;
 };
 
+/* Add the lines of those `values` that have several. `except` may be NULL. ERR_TOO_BIG,
+ * ERR_NO_MEMORY. */
+MUST_USE enum err redaction_lines_add(
+    struct value_set *lines, const struct value_set *values, const struct value_set *except);
+
 /* Whether a string of `delta` contains one of the lines. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err redaction_lines_find(struct redaction_lines *lines,
     const struct redaction *redaction, struct bytes delta, bool *out_is_found);

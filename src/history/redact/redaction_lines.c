@@ -9,29 +9,30 @@
 #include "base/try.h"
 #include "state/sequence/text_edit.h"
 
-static enum err add_lines(struct value_set *lines, struct bytes value)
+static enum err add_lines(
+    struct value_set *lines, struct bytes value, const struct value_set *except)
 {
     while (value.size > 0) {
         const struct bytes line = text_trim(text_edit_take_line(&value));
 
-        if (!text_is(line, REDACTED_VALUE)) {
+        if (!text_begins(line, REDACTED_VALUE) &&
+            (except == NULL || !value_set_has(except, line))) {
             TRY(value_set_add(lines, line));
         }
     }
     return ERR_OK;
 }
 
-static enum err collect(struct redaction_lines *lines, const struct redaction *redaction)
+enum err redaction_lines_add(
+    struct value_set *lines, const struct value_set *values, const struct value_set *except)
 {
     uint32_t cursor = 0;
     struct bytes value;
     void *unused;
 
-    value_set_init(&lines->set, REDACTION_SIZE_MAX);
-    lines->is_collected = true;
-    while (map_next(&redaction->values.values, &cursor, &value, &unused)) {
+    while (map_next(&values->values, &cursor, &value, &unused)) {
         if (text_edit_has_lines(value)) {
-            TRY(add_lines(&lines->set, value));
+            TRY(add_lines(lines, value, except));
         }
     }
     return ERR_OK;
@@ -45,7 +46,9 @@ enum err redaction_lines_find(struct redaction_lines *lines, const struct redact
     struct string_walk walk;
 
     if (!lines->is_collected) {
-        TRY(collect(lines, redaction));
+        lines->is_collected = true;
+        value_set_init(&lines->set, REDACTION_SIZE_MAX);
+        TRY(redaction_lines_add(&lines->set, &redaction->values, &redaction->current_lines));
     }
     *out_is_found = false;
     string_walk_init(&walk, delta);

@@ -346,13 +346,16 @@ static enum err note_dependence(
 }
 
 /* Make the first version without the values independent of the versions before it. */
-static bool restore(struct holder *holder, struct operation *operation, const struct change *change)
+static bool restore(const struct scan *scan, struct holder *holder, struct operation *operation,
+    const struct change *change)
 {
     if (holder == NULL || !holder->is_text_base || is_holding(holder)) {
         return false;
     }
     holder->is_text_base = false;
-    if (operation->kind != OPERATION_DELTA) {
+    /* Many whole objects would not fit into a replacement. Such entries edit no strings. */
+    if (operation->kind != OPERATION_DELTA ||
+        (scan->pass.changes.count > 1 && !redaction_edits_text(operation))) {
         return false;
     }
     put_whole(operation, change, bytes_of(NULL, 0));
@@ -390,7 +393,7 @@ static enum err mask_operation(struct scan *scan, struct operation *operation,
         TRY(find_part(scan, key, operation->payload, change, &has_part));
         has_part |= after.masked.size > 0 && !(avoids_put && was_holding);
     }
-    is_restored = change != NULL && !avoids_put && restore(holder, operation, change);
+    is_restored = change != NULL && !avoids_put && restore(scan, holder, operation, change);
     rewrite->is_restored |= is_restored;
     if (payload.masked.size == 0 && !has_part) {
         return ERR_OK;

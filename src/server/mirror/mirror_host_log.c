@@ -211,7 +211,8 @@ static enum err add_put(struct draft *draft, const uint8_t *uid, const struct do
 
     TRY(before == NULL ? object_doc_pack(doc, &draft->arena, &payload)
                        : object_doc_pack_change(view_logged(draft->view, before), doc,
-                             view_level(draft->view), &draft->arena, &payload, &is_delta));
+                             (struct delta_format){.level = view_level(draft->view)}, &draft->arena,
+                             &payload, &is_delta));
     operation.kind = is_delta ? OPERATION_DELTA : OPERATION_PUT;
     operation.payload = bytes_of(arena_copy(&draft->arena, buffer_bytes(&payload)), payload.size);
     return operation.payload.base == NULL ? ERR_NO_MEMORY

@@ -185,28 +185,6 @@ enum err text_edit_make(
     return pack_writer_result(writer);
 }
 
-enum err text_edit_outline(struct bytes edit, struct buffer *out)
-{
-    static const char unknown[] = REDACTED_VALUE "\n";
-    struct pack_reader reader;
-    bool follows_range = false;
-
-    pack_reader_init(&reader, edit);
-    for (uint32_t left = pack_read_array(&reader, UINT32_MAX); left > 0; left--) {
-        const bool is_range = pack_reader_next(&reader) != PACK_STR;
-        struct bytes part = bytes_of(unknown, follows_range ? 0 : sizeof unknown - 1);
-
-        if (is_range) {
-            pack_read_skip(&reader);
-        } else {
-            part = pack_read_str(&reader, edit.size);
-        }
-        TRY(buffer_append(out, part.base, part.size));
-        follows_range = is_range;
-    }
-    return pack_reader_end(&reader);
-}
-
 static struct bytes read_part(struct pack_reader *edit, struct bytes before)
 {
     uint64_t offset, size;

@@ -37,8 +37,4 @@ MUST_USE enum err text_edit_make(
 MUST_USE enum err text_edit_apply(
     struct bytes before, struct bytes edit, struct pack_writer *writer);
 
-/* Append what `edit` tells without the old string: its new lines, and a line with REDACTED_VALUE
- * wherever it keeps old ones. ERR_MALFORMED, ERR_TOO_BIG, ERR_NO_MEMORY. */
-MUST_USE enum err text_edit_outline(struct bytes edit, struct buffer *out);
-
 #endif

@@ -3,10 +3,11 @@
 """A redaction of files that the log has as changed lines, some of them after a purge. No snapshot
 of the backup keeps the value, and restores give the versions without it unchanged.
 
-    edited_text_test.py RECKON
+    edited_text_test.py RECKON [--old-client]
 """
 
 import json
+import os
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,7 @@ import tempfile
 from tests.e2e.backup_history_test import CONFIGMAPS, wait_until_shipped, write
 from tests.e2e.redaction.backup_test import PLACEHOLDER, expect_clean, restore, snapshot_revisions
 from tests.e2e.server_group import Group, enter, expect, wait_for
+from tests.upgrade import releases
 
 VALUE = "leaked-password"
 # The step whose entry is purged. "short" has a string that is always logged whole.
@@ -54,43 +56,82 @@ def check_restore(group, backup, step, *flags):
     group.kill(2)
 
 
-def run(group):
+def restart(group, *flags):
+    group.kill(1)
+    group.start(1, *flags)
+    wait_for("the API answers", lambda: write(group, 1, "filler", ""))
+
+
+def check_rollback(group):
+    """A redaction must be able to rewrite an entry that changes many large files."""
+    names = ["large-%d" % number for number in range(6)]
+    lines = [os.urandom(40).hex() for _ in range(10000)]
+    clean = max(write(group, 1, name, "\n".join(lines)) for name in names)
+    for name in names:
+        write(group, 1, name, "\n".join(lines + ["leaked-later"]))
+    group.run(1, "rollback", "ns/default", "--to", str(clean), "--yes")
+    revision = write(group, 1, names[0], "\n".join(lines[1:]))
+    expect("loses" not in redact(group, "leaked-later"), "every entry gets a replacement")
+    expect(read(group, 1, names[0], "/at/%d" % revision) == "\n".join(lines[1:]), "a later edit")
+
+
+def check_old_client(group, old):
+    """0.8.0 would take an edit for a refused write. It may still purge."""
+    done = subprocess.run([old, "redact", "--value-stdin", "--yes", "--data", group.data(1)],
+                          input=VALUE, text=True, capture_output=True, check=False)
+    expect(done.returncode == 1 and "unknown version" in done.stderr, done)
+    subprocess.run([old, "log", "purge", "--revision", str(write(group, 1, "other", "")), "--yes",
+                    "--data", group.data(1)], check=True)
+
+
+def redact(group, value):
+    done = subprocess.run([group.reckon, "redact", "--value-stdin", "--yes", "--data",
+                           group.data(1)], input=value, text=True, capture_output=True, check=False)
+    expect(done.returncode == 0, done)
+    return done.stdout
+
+
+def run(group, old):
     backup = group.folder + "/backup"
     group.begin(1)
-    group.kill(1)
-    group.start(1, "--backup-to", backup, "--backup-snapshot-interval", "1s")
-    wait_for("the API answers", lambda: write(group, 1, "filler", ""))
-    revisions, snapshots = [], {}
+    restart(group, "--backup-to", backup, "--backup-snapshot-interval", "1s")
+    revisions = []
     for step in range(len(STEPS)):
         revisions.append({name: write(group, 1, name, text_of(name, step)) for name in PURGED})
-        if step in (3, 4):
-            snapshots[step] = await_snapshot(group, backup, max(revisions[step].values()))
+        if step == 3:
+            snapshot = await_snapshot(group, backup, max(revisions[step].values()))
+            restart(group, "--backup-to", backup)
     wait_until_shipped(group, 1)
+    if old:
+        check_old_client(group, old)
     for name, step in PURGED.items():
         if step is not None:
             group.run(1, "log", "purge", "--revision", str(revisions[step][name]), "--yes")
+    head, tail = text_of("before", 2).split(VALUE + "\n")
     expect(read(group, 1, "before", "/at/%d" % revisions[2]["before"]) ==
-           "%s\n%s\n%s\n" % (PLACEHOLDER, VALUE, PLACEHOLDER), "a purge leaves the later lines")
+           "%s (%d bytes)\n%s\n%s (%d bytes)\n" % (
+               PLACEHOLDER, len(head), VALUE, PLACEHOLDER, len(tail)), "later lines stay")
 
-    done = subprocess.run([group.reckon, "redact", "--value-stdin", "--yes", "--data",
-                           group.data(1)], input=VALUE, text=True, capture_output=True, check=False)
-    expect(done.returncode == 0 and "it builds on a purged entry" in done.stdout, done)
+    expect("it builds on a purged entry" in redact(group, VALUE), "the plan names the loss")
     for step, written in enumerate(revisions):
         for name, revision in written.items():
             expect(VALUE not in group.ask(1, "GET", "/at/%d%s" % (revision, CONFIGMAPS))[1], name)
         expect(read(group, 1, "kept", "/at/%d" % written["kept"]) ==
                text_of("kept", step).replace(VALUE, PLACEHOLDER), step)
     group.kill(1)
-    for step, revision in snapshots.items():
-        check_restore(group, backup, step, "--to", revision, "--since", revision)
-    check_restore(group, backup, len(STEPS) - 1)
+    check_restore(group, backup, 3, "--to", snapshot, "--since", snapshot)
+    check_restore(group, backup, 6, "--to", max(revisions[6].values()), "--since", snapshot)
+    group.start(1)
+    wait_for("the API answers", lambda: write(group, 1, "filler", ""))
+    check_rollback(group)
 
 
 def main():
+    old = releases.binary("0.8.0") if "--old-client" in sys.argv else None
     enter()
     with tempfile.TemporaryDirectory(prefix="reckon-backup-") as folder, Group(
             sys.argv[1], folder, "--journal-size", "16") as group:
-        run(group)
+        run(group, old)
 
 
 if __name__ == "__main__":

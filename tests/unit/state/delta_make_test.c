@@ -153,7 +153,7 @@ static void a_delta_that_was_made_makes_what_it_was_made_for(void **cmocka_state
         assert_true(doc_is_equal(&back, &to));
         buffer_clear(&made);
         assert_int_equal(delta_make_checked(buffer_bytes(&before), buffer_bytes(&after),
-                             LEVEL_NEWEST, &arena, &made, &is_usable),
+                             (struct delta_format){LEVEL_NEWEST, true}, &arena, &made, &is_usable),
             ERR_OK);
         assert_true(bytes_are_equal(buffer_bytes(&made), buffer_bytes(&delta)));
         assert_int_equal(is_usable, delta.size < after.size / 2);
@@ -171,8 +171,8 @@ static void a_delta_with_a_wrong_result_is_not_usable(void **cmocka_state)
 
     (void)cmocka_state;
     assert_int_equal(delta_make_checked(packed(&from, "{'long':'a text that is long','a':1}"),
-                         packed(&to, "{'long':'a text that is long','a':1,'a':2}"), LEVEL_NEWEST,
-                         &arena, &delta, &is_usable),
+                         packed(&to, "{'long':'a text that is long','a':1,'a':2}"),
+                         (struct delta_format){LEVEL_NEWEST, true}, &arena, &delta, &is_usable),
         ERR_OK);
     assert_true(delta.size < to.size / 2);
     assert_false(is_usable);

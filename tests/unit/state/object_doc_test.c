@@ -93,22 +93,24 @@ static void a_small_change_is_packed_as_a_delta(void **cmocka_state)
     data = tree_shallow(&tree, doc_get(&doc, bytes_of_string("data")));
     tree_set(&tree, &data, "x", doc_text("2"));
     tree_set(&tree, &doc, "data", data);
-    assert_int_equal(
-        object_doc_pack_change(object, &doc, LEVEL_NEWEST, &arena, &payload, &is_delta), ERR_OK);
+    assert_int_equal(object_doc_pack_change(object, &doc,
+                         (struct delta_format){.level = LEVEL_NEWEST}, &arena, &payload, &is_delta),
+        ERR_OK);
     assert_true(is_delta);
     assert_in_range(payload.size, 1, 20);
     buffer_clear(&payload);
     doc = doc_object();
     tree_set(&tree, &data, "y", doc_text("something else altogether"));
     tree_set(&tree, &doc, "data", data);
-    assert_int_equal(
-        object_doc_pack_change(object, &doc, LEVEL_NEWEST, &arena, &payload, &is_delta), ERR_OK);
+    assert_int_equal(object_doc_pack_change(object, &doc,
+                         (struct delta_format){.level = LEVEL_NEWEST}, &arena, &payload, &is_delta),
+        ERR_OK);
     assert_false(is_delta);
     memset(large, 'a', sizeof large);
     tree_set(&tree, &data, "y", doc_string(bytes_of(large, sizeof large)));
     tree_set(&tree, &doc, "data", data);
-    assert_int_equal(
-        object_doc_pack_change(object, &doc, LEVEL_NEWEST, &arena, &payload, &is_delta),
+    assert_int_equal(object_doc_pack_change(object, &doc,
+                         (struct delta_format){.level = LEVEL_NEWEST}, &arena, &payload, &is_delta),
         ERR_TOO_BIG);
     object_unref(object);
 }

@@ -350,6 +350,11 @@ static enum err plan(struct redacting *redacting, const struct arguments *argume
         return error_set(&redacting->error, ERR_VERSION,
             "not all servers support this: see reckon version --cluster");
     }
+    if (level > LEVEL_NEWEST) {
+        return error_set(&redacting->error, ERR_VERSION,
+            "this version cannot read all of the cluster's log: use the servers' version of "
+            "reckon");
+    }
     options.has_replacements = level >= LEVEL_0_5;
     redaction_init(&redacting->redaction, &options);
     redact_backup_open(&redacting->backup, &redacting->redaction, &redacting->console);

@@ -86,8 +86,8 @@ static enum err mask_batch(
         return fail_to_encode(commit, err);
     }
     return commit->is_dry_run ? ERR_OK
-                              : console_propose(commit->console, COMMAND_ORIGIN,
-                                    buffer_bytes(&body), &outcome, commit->error);
+                              : console_propose_caused(commit->console, COMMAND_ORIGIN,
+                                    buffer_bytes(&body), commit->planned, &outcome, commit->error);
 }
 
 enum err redact_command_commit(const struct redaction *redaction, struct console *console,

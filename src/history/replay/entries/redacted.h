@@ -77,6 +77,13 @@ void redacted_substitute(struct operation *operation, const struct object *befor
  */
 MUST_USE enum err redacted_edit(struct bytes stub, struct bytes delta, struct buffer *out);
 
+/*
+ * Append the result of the string edit `edit` for a stub's string `before`, which may be empty. A
+ * line such as "RedactedByReckon (120 bytes)" stands for what is unknown. ERR_MALFORMED,
+ * ERR_TOO_BIG, ERR_NO_MEMORY.
+ */
+MUST_USE enum err redacted_text_edit(struct bytes before, struct bytes edit, struct buffer *out);
+
 /* If `operation` edits data that `before` lacks, turn it into a put of redacted_edit()'s result. */
 bool redacted_adapt_operation(
     struct operation *operation, const struct object *before, struct arena *arena);

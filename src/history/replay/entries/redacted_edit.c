@@ -71,34 +71,18 @@ static struct doc *get_or_add(
     return tree->err == ERR_OK ? &container->elements[index] : NULL;
 }
 
-/* If the stub lacks the old string, only the new lines are known. */
 static void edit_text(struct editor *editor, struct doc *target)
 {
     AUTO(buffer_deinit) struct buffer result = {.size_max = OBJECT_BODY_MAX};
-    const struct bytes edit = pack_read_value(&editor->delta);
-    const struct bytes before =
-        target != NULL && target->type == DOC_STRING ? doc_bytes(target) : bytes_of(NULL, 0);
-    struct pack_writer writer;
-    struct pack_reader reader;
-    struct bytes text;
+    const bool is_known = target != NULL && target->type == DOC_STRING;
+    const enum err err = redacted_text_edit(
+        is_known ? doc_bytes(target) : bytes_of(NULL, 0), pack_read_value(&editor->delta), &result);
+    const uint8_t *copy = arena_copy(editor->tree.arena, buffer_bytes(&result));
 
-    pack_writer_init(&writer, &result);
-    if (before.size > 0 && !text_edit_is_redacted(before) &&
-        text_edit_apply(before, edit, &writer) == ERR_OK) {
-        pack_reader_init(&reader, buffer_bytes(&result));
-        text = pack_read_str(&reader, result.size);
-    } else {
-        buffer_clear(&result);
-        if (text_edit_outline(edit, &result) != ERR_OK) {
-            pack_reader_fail(&editor->delta, ERR_MALFORMED);
-        }
-        text = buffer_bytes(&result);
-    }
-    text.base = arena_copy(editor->tree.arena, text);
-    if (text.base == NULL) {
-        pack_reader_fail(&editor->delta, ERR_NO_MEMORY);
+    if (err != ERR_OK || copy == NULL) {
+        pack_reader_fail(&editor->delta, err != ERR_OK ? err : ERR_NO_MEMORY);
     } else if (target != NULL) {
-        *target = doc_string(text);
+        *target = doc_string(bytes_of(copy, result.size));
     }
 }
 

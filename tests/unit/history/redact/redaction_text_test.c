@@ -148,10 +148,10 @@ TEST_WITH(a_purge_leaves_the_lines_of_later_edits, set_up, tear_down)
     history_rig_redact(&rig, 1);
     assert_was(2, "a",
         "{'metadata': {'annotations': {'reckon.dev/redacted': 'true'}},"
-        " 'file': 'swordfish\nRedactedByReckon\n'}");
+        " 'file': 'swordfish\nRedactedByReckon (1552 bytes)\n'}");
     assert_was(3, "a",
         "{'metadata': {'annotations': {'reckon.dev/redacted': 'true'}},"
-        " 'file': 'swordfish\n2\nRedactedByReckon\n'}");
+        " 'file': 'swordfish\n2\nRedactedByReckon (1550 bytes)\n'}");
 }
 
 TEST_WITH(an_edit_after_a_purge_is_stripped_only_if_it_has_a_line_of_the_value, set_up, tear_down)
@@ -189,6 +189,25 @@ TEST_WITH(a_field_of_a_purged_object_loses_its_edited_lines, set_up, tear_down)
     history_rig_redact(&rig, 1);
     (void)redact_with_interruptions(BY_FIELD("file"));
     assert_log_lacks(1, "swordfish");
+}
+
+TEST_WITH(a_line_that_the_field_still_has_is_not_a_copy, set_up, tear_down)
+{
+    write_file("swordfish", "1");
+    write_file("none", "1");
+    assert_int_equal(try_write("an unchanged line, no. 7 again", "1", 7), ERR_CONFLICT);
+    assert_int_equal(plan(BY_FIELD("file")), ERR_OK);
+    assert_string_equal(copies(REDACTION_REFUSED), "");
+}
+
+TEST_WITH(a_string_without_a_known_line_is_not_a_value, set_up, tear_down)
+{
+    write_file("swordfish", "1");
+    write_file("swordfish", "2");
+    (void)history_rig_put(&rig, "a", "{'file': 'RedactedByReckon (9 bytes)\n'}");
+    (void)history_rig_put(&rig, "a", "{'file': 'none'}");
+    assert_int_equal(plan(BY_FIELD("file")), ERR_OK);
+    assert_int_equal(redaction.entries_total, 2);
 }
 
 /* Write random versions, of which the last is clean, and redact them in steps. */

@@ -53,7 +53,7 @@ TEST(a_stub_gets_placeholders_for_the_items_that_it_lacks)
             packed(&delta, "{'l':[3,{},['x'],[[2,1],[0,2]]],'t':[5,[[0,9],'y']]}"), &out),
         ERR_OK);
     assert_true(bytes_are_equal(buffer_bytes(&out),
-        packed(&stub, "{'l':['x','a','RedactedByReckon'],'t':'RedactedByReckon\ny',"
+        packed(&stub, "{'l':['x','a','RedactedByReckon'],'t':'RedactedByReckon (9 bytes)\ny',"
                       "'metadata':{'annotations':{'reckon.dev/redacted':'true'}}}")));
 }
 
