@@ -69,7 +69,8 @@ def check_rollback(group):
     clean = max(write(group, 1, name, "\n".join(lines)) for name in names)
     for name in names:
         write(group, 1, name, "\n".join(lines + ["leaked-later"]))
-    group.run(1, "rollback", "ns/default", "--to", str(clean), "--yes")
+    group.run(1, "rollback", *("configmap/" + name for name in names), "-n", "default",
+              "--to", str(clean), "--yes")
     revision = write(group, 1, names[0], "\n".join(lines[1:]))
     expect("loses" not in redact(group, "leaked-later"), "every entry gets a replacement")
     expect(read(group, 1, names[0], "/at/%d" % revision) == "\n".join(lines[1:]), "a later edit")
