@@ -63,17 +63,27 @@ def restart(group, *flags):
 
 
 def check_rollback(group):
-    """A redaction must be able to rewrite an entry that changes many large files."""
-    names = ["large-%d" % number for number in range(6)]
-    lines = [os.urandom(40).hex() for _ in range(10000)]
-    clean = max(write(group, 1, name, "\n".join(lines)) for name in names)
-    for name in names:
-        write(group, 1, name, "\n".join(lines + ["leaked-later"]))
-    group.run(1, "rollback", *("configmap/" + name for name in names), "-n", "default",
-              "--to", str(clean), "--yes")
-    revision = write(group, 1, names[0], "\n".join(lines[1:]))
+    """A redaction must be able to rewrite the entries of a rollback of many large files."""
+    path = "/api/v1/namespaces/large/configmaps"
+    files = [[os.urandom(40).hex() for _ in range(10000)] for _ in range(10)]
+
+    def put(number, text, method="PUT"):
+        name = "file-%d" % number
+        code, body = group.ask(1, method, path + "/" + name if method == "PUT" else path,
+                               {"metadata": {"name": name}, "data": {"a": "\n".join(text)}})
+        expect(code < 300, body[:300])
+        return json.loads(body)["metadata"]["resourceVersion"]
+
+    group.ask(1, "POST", "/api/v1/namespaces", {"metadata": {"name": "large"}})
+    clean = [put(number, ["clean"] + lines, "POST") for number, lines in enumerate(files)][-1]
+    for number, lines in enumerate(files):
+        put(number, ["leaked-later"] + lines)
+    done = group.run(1, "rollback", "ns/large", "--to", clean, "--yes", check=False)
+    expect(done.returncode == 0, done)
+    revision = put(0, files[0])
     expect("loses" not in redact(group, "leaked-later"), "every entry gets a replacement")
-    expect(read(group, 1, names[0], "/at/%d" % revision) == "\n".join(lines[1:]), "a later edit")
+    past = json.loads(group.ask(1, "GET", "/at/%s%s/file-0" % (revision, path))[1])
+    expect(past["data"]["a"] == "\n".join(files[0]), "a later edit stays whole")
 
 
 def check_old_client(group, old):
@@ -131,7 +141,7 @@ def main():
     old = releases.binary("0.8.0") if "--old-client" in sys.argv else None
     enter()
     with tempfile.TemporaryDirectory(prefix="reckon-backup-") as folder, Group(
-            sys.argv[1], folder, "--journal-size", "16") as group:
+            sys.argv[1], folder) as group:
         run(group, old)
 
 
