@@ -100,6 +100,9 @@ static int compare_entries(const void *a, const void *b)
     if (first->is_first != second->is_first) {
         return second->is_first - first->is_first;
     }
+    if (first->is_first) { /* Each may mask a string that a later one restores. */
+        return (first->index < second->index) - (first->index > second->index);
+    }
     return first->is_last != second->is_last
                ? first->is_last - second->is_last
                : (first->index > second->index) - (first->index < second->index);

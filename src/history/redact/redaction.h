@@ -87,7 +87,7 @@ struct redaction_entry {
 struct redaction {
     struct redaction_options options;
     struct buffer copies;  /* struct redaction_copy, in the order of the log. */
-    struct buffer entries; /* struct redaction_entry, by `is_first`, `is_last`, index. */
+    struct buffer entries; /* struct redaction_entry, in the order of their commits. */
     struct buffer masks;   /* struct tombstone_mask. */
     /* Erases the values of `fields` from the oldest state; its key is empty if none is needed. */
     struct tombstone_mask source_mask;

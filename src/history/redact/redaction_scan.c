@@ -29,13 +29,12 @@ struct holder {
     struct tombstone_mask mask;
     struct bytes fields;
     unsigned reported; /* Bit set of the kinds of copy already reported. */
-    bool is_text_base; /* A later version was computed from a string that is erased. */
 };
 
 /* Why the current entry needs a replacement. */
 struct rewrite {
     bool is_masked;   /* An operation has a value, or a part of one. */
-    bool is_restored; /* An operation has the first version after the values, see `is_text_base`. */
+    bool is_restored; /* An operation has the first version of a string after the values. */
     bool lacks_base;  /* See struct redaction_entry. */
 };
 
@@ -331,35 +330,31 @@ static bool has_large_string(const struct holder *holder)
     return false;
 }
 
-/* Record whether the operation may have computed its result from a string with a value. */
-static enum err note_dependence(
-    struct scan *scan, struct holder *holder, const struct operation *operation, bool is_stub)
+/* Whether the operation may have computed its result from a string with a value. */
+static bool may_depend(const struct holder *holder, const struct operation *operation)
 {
-    const bool is_purged = redaction_is_purged(operation);
-
-    if (!is_holding(holder) ||
-        !(is_purged ? has_large_string(holder) : redaction_edits_text(operation))) {
-        return ERR_OK;
-    }
-    holder->is_text_base = !is_stub;
-    return is_stub ? value_set_add(&scan->pass.redaction->edited_stubs, holder->mask.key) : ERR_OK;
+    return is_holding(holder) && (redaction_is_purged(operation) ? has_large_string(holder)
+                                                                 : redaction_edits_text(operation));
 }
 
-/* Make the first version without the values independent of the versions before it. */
-static bool restore(const struct scan *scan, struct holder *holder, struct operation *operation,
-    const struct change *change)
+static size_t count_values(struct bytes packed)
 {
-    if (holder == NULL || !holder->is_text_base || is_holding(holder)) {
-        return false;
+    struct pack_reader reader;
+    size_t count = 0;
+
+    pack_reader_init(&reader, packed);
+    for (; reader.at < reader.size && pack_reader_result(&reader) == ERR_OK; count++) {
+        pack_read_skip(&reader);
     }
-    holder->is_text_base = false;
-    /* Many whole objects would not fit into a replacement. Such entries edit no strings. */
-    if (operation->kind != OPERATION_DELTA ||
-        (scan->pass.changes.count > 1 && !redaction_edits_text(operation))) {
-        return false;
-    }
-    put_whole(operation, change, bytes_of(NULL, 0));
-    return true;
+    return count;
+}
+
+/* Whether some string may have lost its last value. Its later versions build on this one. */
+static bool may_be_cleared(const struct holder *before, const struct redaction_masking *after)
+{
+    return is_holding(before) &&
+           (!bytes_are_equal(before->fields, after->fields) ||
+               count_values(after->strings) < count_values(before->mask.strings));
 }
 
 /* Mask the operation's payload. `change` is its effect; NULL: it had none, or none is known. */
@@ -372,34 +367,39 @@ static enum err mask_operation(struct scan *scan, struct operation *operation,
     const bool is_stub = change != NULL && change->after != NULL && redacted_is_stub(change->after);
     struct redaction_masking payload, after = {0};
     struct object_key_bytes encoded;
-    struct holder *holder;
+    const struct holder *holder;
+    struct holder before;
     struct bytes key;
-    bool has_part = false, is_restored, needs_put, avoids_put, was_holding;
+    bool has_part = false, is_restored, needs_put, avoids_put;
 
     TRY(object_key_encode(&operation->key, &encoded));
     key = object_key_bytes_of(&encoded);
     holder = map_get(&scan->holders, key);
-    was_holding = is_holding(holder);
-    redaction->has_stubs |= redaction_is_purged(operation);
-    if (change != NULL) {
-        TRY(note_dependence(scan, holder, operation, is_stub));
+    before = holder != NULL ? *holder : (struct holder){0};
+    redaction->has_stubs |=
+        redaction_is_purged(operation) || (is_text_edit && redaction_has_lost_text(change));
+    if (is_stub && may_depend(&before, operation)) {
+        TRY(value_set_add(&redaction->edited_stubs, key));
     }
     avoids_put = is_stub || value_set_has(&redaction->edited_stubs, key);
     TRY(mask_object(scan, key, find_uid(scan, operation, key), operation->payload, &payload));
-    if (change != NULL && (payload.masked.size > 0 || is_text_edit || was_holding)) {
+    if (change != NULL && (payload.masked.size > 0 || is_text_edit || is_holding(&before))) {
         TRY(track(scan, key, change->after, change->revision, &after));
     }
     if (is_text_edit) {
         TRY(find_part(scan, key, operation->payload, change, &has_part));
-        has_part |= after.masked.size > 0 && !(avoids_put && was_holding);
+        has_part |= after.masked.size > 0 && !(avoids_put && is_holding(&before));
     }
-    is_restored = change != NULL && !avoids_put && restore(scan, holder, operation, change);
+    is_restored = change != NULL && is_text_edit && !avoids_put && may_be_cleared(&before, &after);
     rewrite->is_restored |= is_restored;
     if (payload.masked.size == 0 && !has_part) {
+        if (is_restored) {
+            put_whole(operation, change, bytes_of(NULL, 0));
+        }
         return ERR_OK;
     }
     rewrite->is_masked = true;
-    needs_put = payload.has_key || is_text_edit || is_restored; /* A masked delta would fail. */
+    needs_put = payload.has_key || is_text_edit; /* A masked delta would fail. */
     if (change != NULL ? (is_stub && needs_put) || value_set_has(&redaction->edited_stubs, key)
                        : is_text_edit && !is_replayed) {
         rewrite->lacks_base = true; /* A backup would apply a put of the stub to the real object. */
@@ -490,7 +490,7 @@ static enum err scan_command(struct scan *scan, const struct command_body *body,
     if (!rewrite.is_masked && !rewrite.is_restored && origin.masked.size == 0) {
         return ERR_OK;
     }
-    entry.is_first = rewrite.is_restored && !rewrite.is_masked;
+    entry.is_first = rewrite.is_restored;
     entry.lacks_base = rewrite.lacks_base;
     return replace_command(scan, body, reader.guards,
         reader.origin.size > 0 ? reader.origin : bytes_of(no_origin, 1), entry,

@@ -68,7 +68,7 @@ static enum err add_plan(struct backup_redactions *redactions, const struct reda
 }
 
 static enum err search_range(const struct pass *pass, const struct backup_history *history,
-    const struct backup_range *range, bool warns, struct backup_redactions *redactions)
+    const struct backup_range *range, size_t *unsearched, struct backup_redactions *redactions)
 {
     AUTO(backup_archive_deinit)
     struct backup_archive archive = {.files = &pass->files,
@@ -77,33 +77,54 @@ static enum err search_range(const struct pass *pass, const struct backup_histor
         .range = *range,
         .prefers_originals = pass->erasure == NULL};
     struct past_log log;
+    size_t count;
 
     TRY(backup_archive_open(&archive, &log));
     if (pass->erasure == NULL) {
         return redaction_select_backup(pass->redaction, &log);
     }
     TRY(redaction_plan_backup(pass->redaction, &log));
-    if (warns && redact_command_count(pass->redaction, REDACTION_UNSEARCHED) > 0) {
-        fprintf(stderr,
-            "Warning: %zu objects in the backup were searched only in part, because "
-            "they cannot be decrypted or are too large to decode.\n",
-            redact_command_count(pass->redaction, REDACTION_UNSEARCHED));
-    }
+    count = redact_command_count(pass->redaction, REDACTION_UNSEARCHED);
+    *unsearched = count > *unsearched ? count : *unsearched;
     return add_plan(redactions, pass->redaction);
 }
 
-/* The servers' masks do not fit an object that their history has only in part, and the backup's
- * log has their replacements by now. Only a snapshot itself then shows that it has a value. */
-static void search_snapshots(const struct pass *pass, const struct backup_history *history,
-    uint64_t timeline, struct backup_redactions *redactions)
+static bool has_stripped_write(const struct backup_redactions *redactions)
 {
-    for (size_t i = 0; pass->redaction->has_stubs && i < history->snapshots_count; i++) {
-        const struct backup_range range = {history->snapshots[i], history->snapshots[i]};
+    const struct backup_redaction *item;
+    uint32_t cursor = 0;
 
-        if (range.base.timeline == timeline) {
-            note_result(pass->backup, search_range(pass, history, &range, false, redactions),
+    do {
+        item = backup_redactions_next(&redactions->entries, &cursor);
+    } while (item != NULL && (item->body.size <= 1 || command_body_is_replacement(item->body)));
+    return item != NULL;
+}
+
+/* After a purge, a replay may have an object only in part, and the servers' masks do not fit it.
+ * The snapshots have the real object, so the search starts anew at each of them. */
+static void search_parts(const struct pass *pass, const struct backup_history *history,
+    struct backup_range range, struct backup_redactions *redactions)
+{
+    const bool is_split =
+        pass->erasure != NULL && (pass->redaction->has_stubs || has_stripped_write(redactions));
+    size_t unsearched = 0;
+
+    for (size_t i = 0; is_split && i < history->snapshots_count; i++) {
+        const struct backup_range part = {.base = range.base, .end = history->snapshots[i]};
+
+        if (part.end.index > range.base.index && part.end.index <= range.end.index) {
+            note_result(pass->backup, search_range(pass, history, &part, &unsearched, redactions),
                 pass->files.error);
+            range.base = part.end;
         }
+    }
+    note_result(pass->backup, search_range(pass, history, &range, &unsearched, redactions),
+        pass->files.error);
+    if (unsearched > 0) {
+        fprintf(stderr,
+            "Warning: %zu objects in the backup were searched only in part, because "
+            "they cannot be decrypted or are too large to decode.\n",
+            unsearched);
     }
 }
 
@@ -119,11 +140,9 @@ static enum err visit_timeline(const struct pass *pass, uint64_t timeline)
         err = backup_redactions_load(&redactions, &pass->files, timeline, 0);
     }
     while (err == ERR_OK && backup_history_next(&history, &range)) {
-        note_result(pass->backup, search_range(pass, &history, &range, true, &redactions),
-            pass->files.error);
+        search_parts(pass, &history, range, &redactions);
     }
     if (err == ERR_OK && pass->erasure != NULL) {
-        search_snapshots(pass, &history, timeline, &redactions);
         err = backup_erasure_run(pass->erasure, &pass->files, &redactions, timeline);
     }
     note_result(pass->backup, redactions.unread.code, &redactions.unread);

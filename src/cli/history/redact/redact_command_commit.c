@@ -42,9 +42,8 @@ static enum err purge_batch(struct commit *commit, const struct buffer *all, siz
 
     for (; *next < count && purge.count < PURGE_MAX; ++*next) {
         size += entries[*next].remains.size;
-        if (purge.count > 0 &&
-            (size > BATCH_SIZE || entries[*next].is_first != entries[first].is_first ||
-                entries[*next].is_last != entries[first].is_last)) {
+        if (purge.count > 0 && (size > BATCH_SIZE || entries[first].is_first ||
+                                   entries[*next].is_last != entries[first].is_last)) {
             break;
         }
         purge.indices[purge.count] = entries[*next].index;

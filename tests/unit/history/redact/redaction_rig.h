@@ -126,7 +126,7 @@ static inline size_t commit_batch(size_t first, size_t count_max)
     size_t count = redaction.entries.size / sizeof *entries, next = first;
 
     for (purge.count = 0;
-         next < count && next < count_max && entries[next].is_first == entries[first].is_first &&
+         next < count && next < count_max && (next == first || !entries[first].is_first) &&
          entries[next].is_last == entries[first].is_last;
          next++) {
         purge.indices[purge.count] = entries[next].index;

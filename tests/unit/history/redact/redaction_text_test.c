@@ -210,6 +210,68 @@ TEST_WITH(a_string_without_a_known_line_is_not_a_value, set_up, tear_down)
     assert_int_equal(redaction.entries_total, 2);
 }
 
+static void write_two_files(const char *first, const char *second, unsigned version)
+{
+    const struct object_key key = object_key_of("", "configmaps", "default", "a");
+    AUTO(view_release) struct view *view = history_rig_view(&rig);
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    AUTO(buffer_deinit) struct buffer file = {.size_max = SIZE}, body = {.size_max = SIZE};
+    AUTO(buffer_deinit) struct buffer delta = {.size_max = SIZE};
+    const struct object *before = view_get(view, &key);
+    const char number[] = {(char)('0' + version), '\0'};
+    struct operation operation;
+
+    /* Join the single members of two bodies, of which the second is renamed to "filf". */
+    assert_int_equal(buffer_append(&body, "\x82", 1), ERR_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        const struct bytes one = body_of(i == 0 ? first : second, number, &file);
+
+        file.base[strlen("..fil")] += i;
+        assert_int_equal(buffer_append(&body, one.base + 1, one.size - 1), ERR_OK);
+    }
+    operation = operation_put("a", ANY_REVISION, buffer_bytes(&body));
+    if (before != NULL) {
+        assert_int_equal(
+            delta_make(object_body(before), operation.payload, LEVEL_NEWEST, &arena, &delta),
+            ERR_OK);
+        operation = operation_delta("a", ANY_REVISION, buffer_bytes(&delta));
+    }
+    assert_int_equal(history_rig_write(&rig, &operation, 1), ERR_OK);
+}
+
+static unsigned count_whole_files(uint64_t revision)
+{
+    const struct object_key key = object_key_of("", "configmaps", "default", "a");
+    AUTO(view_release) struct view *view = NULL;
+    struct string_walk walk;
+    struct past_point point;
+    unsigned count = 0;
+
+    assert_int_equal(past_view(&rig.log, &(struct when){.revision = revision},
+                         &(struct past_scope){0}, &view, &point),
+        ERR_OK);
+    string_walk_init(&walk, object_body(view_get(view, &key)));
+    while (string_walk_next(&walk)) {
+        count += text_begins(walk.text, "none\n");
+    }
+    return count;
+}
+
+TEST_WITH(each_string_stays_whole_from_its_own_first_version_without_the_value, set_up, tear_down)
+{
+    struct redaction_options options = BY_VALUE("swordfish");
+
+    for (unsigned i = 1; i <= 7; i++) {
+        write_two_files(i <= 2 ? "swordfish" : "none", i <= 5 ? "swordfish" : "none", i);
+    }
+    options.round_size = 1;
+    (void)redact_with_interruptions(options);
+    assert_log_lacks(1, "swordfish");
+    for (unsigned i = 1; i <= 7; i++) {
+        assert_int_equal(count_whole_files(i), (i > 2) + (i > 5));
+    }
+}
+
 /* Write random versions, of which the last is clean, and redact them in steps. */
 static void try_random_history(struct dice *dice, struct redaction_options options)
 {
