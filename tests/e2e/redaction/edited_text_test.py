@@ -17,10 +17,10 @@ from tests.e2e.redaction.backup_test import PLACEHOLDER, expect_clean, restore, 
 from tests.e2e.server_group import Group, enter, expect, wait_for
 from tests.upgrade import releases
 
-VALUE = "leaked-password"
+EARLIER, VALUE = "leaked-earlier", "leaked-password"
 # The step whose entry is purged. "short" has a string that is always logged whole.
 PURGED = {"kept": None, "before": 1, "at": 2, "during": 3, "after": 5, "short": 1}
-STEPS = [(1, "first"), (2, "second"), (3, VALUE), (4, "third"), (3, "fixed"), (5, "fourth"),
+STEPS = [(1, "first"), (3, EARLIER), (3, VALUE), (4, "third"), (3, "fixed"), (5, "fourth"),
          (6, "last")]
 
 
@@ -112,6 +112,7 @@ def run(group, old):
         if step == 3:
             snapshot = await_snapshot(group, backup, max(revisions[step].values()))
             restart(group, "--backup-to", backup)
+    write(group, 1, "filler", "precedes the snapshot that a purge triggers")
     wait_until_shipped(group, 1)
     if old:
         check_old_client(group, old)
@@ -123,12 +124,14 @@ def run(group, old):
            "%s (%d bytes)\n%s\n%s (%d bytes)\n" % (
                PLACEHOLDER, len(head), VALUE, PLACEHOLDER, len(tail)), "later lines stay")
 
+    redact(group, EARLIER)
     expect("it builds on a purged entry" in redact(group, VALUE), "the plan names the loss")
     for step, written in enumerate(revisions):
         for name, revision in written.items():
             expect(VALUE not in group.ask(1, "GET", "/at/%d%s" % (revision, CONFIGMAPS))[1], name)
         expect(read(group, 1, "kept", "/at/%d" % written["kept"]) ==
-               text_of("kept", step).replace(VALUE, PLACEHOLDER), step)
+               text_of("kept", step).replace(VALUE, PLACEHOLDER).replace(EARLIER, PLACEHOLDER),
+               step)
     group.kill(1)
     check_restore(group, backup, 3, "--to", snapshot, "--since", snapshot)
     check_restore(group, backup, 6, "--to", max(revisions[6].values()), "--since", snapshot)
