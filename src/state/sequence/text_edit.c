@@ -199,7 +199,7 @@ static struct bytes read_part(struct pack_reader *edit, struct bytes before)
         pack_reader_fail(edit, ERR_CONFLICT);
         return bytes_of(NULL, 0);
     }
-    return bytes_of(before.base + offset, size);
+    return bytes_of(size > 0 ? before.base + offset : NULL, size);
 }
 
 enum err text_edit_apply(struct bytes before, struct bytes edit, struct pack_writer *writer)
