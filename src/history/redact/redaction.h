@@ -13,7 +13,8 @@
  *          three times, with up to two whole states in memory.
  * Promise  the plan contains none of the values. If the `entries` with `is_first`, `masks`, the
  *          other `entries` and `source_mask` are committed in this order and the work is
- *          interrupted, the same options find the rest.
+ *          interrupted, the same options find the rest. The exception is a value of `fields`
+ *          that only an entry with `is_first` had.
  */
 #ifndef HISTORY_REDACT_REDACTION_H
 #define HISTORY_REDACT_REDACTION_H

@@ -101,7 +101,7 @@ static bool has_stripped_write(const struct backup_redactions *redactions)
 }
 
 /* After a purge, a replay may have an object only in part, and the servers' masks do not fit it.
- * The snapshots have the real object, so the search starts anew at each of them. */
+ * The snapshots have the real object, so the search restarts at each of them. */
 static void search_parts(const struct pass *pass, const struct backup_history *history,
     struct backup_range range, struct backup_redactions *redactions)
 {
