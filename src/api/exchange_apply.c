@@ -248,7 +248,7 @@ static bool merge_config(struct exchange *exchange, struct tree *tree, const str
     const struct doc *config, struct managed_fields_apply *apply)
 {
     const struct schema_kind *kind = exchange->route.kind;
-    struct managed_fields_writer writer = exchange_writer(exchange, true);
+    struct managed_fields_writer writer = exchange_writer(exchange);
     const struct client_side_apply input = {tree, kind->object, live, config, &writer};
     const bool is_client_side = exchange_stage_mode(exchange).is_client_side;
     struct error error = {0};

@@ -24,7 +24,7 @@ static struct bytes manager_of(const struct exchange *exchange)
     return name.size > 0 ? name : bytes_of_string("unknown");
 }
 
-struct managed_fields_writer exchange_writer(struct exchange *exchange, bool has_time)
+struct managed_fields_writer exchange_writer(struct exchange *exchange)
 {
     char now[TIMESTAMP_SIZE + 1];
     struct managed_fields_writer writer = {.manager = manager_of(exchange),
@@ -33,7 +33,7 @@ struct managed_fields_writer exchange_writer(struct exchange *exchange, bool has
     if (exchange->route.subresource != NULL) {
         writer.subresource = bytes_of_string(exchange->route.subresource->name);
     }
-    if (has_time) {
+    if (!exchange_is_part(exchange, "scale")) {
         timestamp_write(exchange_write_time_ms(exchange), now);
         writer.now = text_format(&exchange->arena, "%s", now);
     }
@@ -61,9 +61,8 @@ bool exchange_check_manager(struct exchange *exchange)
 
 bool exchange_read_author(struct exchange *exchange, struct field_manager *out_field_manager)
 {
-    *out_field_manager = (struct field_manager){
-        .writer = exchange_writer(exchange, !exchange_is_part(exchange, "scale")),
-        .asked = exchange->asked};
+    *out_field_manager =
+        (struct field_manager){.writer = exchange_writer(exchange), .asked = exchange->asked};
     if (exchange->is_applied) {
         out_field_manager->managers = exchange->managers;
         return true;

@@ -128,8 +128,8 @@ bool exchange_report_unknown(
 
 /* -- Who writes (exchange_author.c) ------------------------------------------------------------ */
 
-/* As the request names it; has_time: who wrote when is to be told. */
-struct managed_fields_writer exchange_writer(struct exchange *exchange, bool has_time);
+/* As the request names it. As in Kubernetes, a write to the scale subresource has no time. */
+struct managed_fields_writer exchange_writer(struct exchange *exchange);
 
 /* Whether the name that the client gives itself is one. */
 bool exchange_check_manager(struct exchange *exchange);

@@ -345,10 +345,11 @@ static void note_update(struct tree *tree, struct managers *managers,
     } else {
         set = field_set_union(tree, &self->set, &changed);
         set = field_set_difference(tree, &set, &comparison.removed);
-        if (!doc_is_equal(&set, &self->set)) {
-            self->set = set;
+        if (writer->dates_ownership ? !doc_is_equal(&set, &self->set)
+                                    : !field_set_is_empty(&changed)) {
             self->time = writer->now;
         }
+        self->set = set;
     }
     strip_all(tree, managers);
 }
@@ -636,4 +637,58 @@ bool managed_fields_are_alike(struct tree *tree, const struct doc *a, const stru
     left = without_times(tree, a);
     right = without_times(tree, b);
     return doc_is_equal(&left, &right);
+}
+
+static bool is_same_manager(const struct doc *a, const struct doc *b)
+{
+    static const char *const identity[] = {"manager", "operation", "apiVersion", "subresource"};
+
+    for (size_t i = 0; i < sizeof identity / sizeof identity[0]; i++) {
+        if (!bytes_are_equal(tree_text(a, identity[i]), tree_text(b, identity[i]))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static const struct doc *find_entry(const struct doc *list, const struct doc *entry)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (is_same_manager(&list->elements[i], entry)) {
+            return &list->elements[i];
+        }
+    }
+    return NULL;
+}
+
+bool managed_fields_reorder(
+    struct tree *tree, const struct doc *object, const struct doc *old, struct doc *out_object)
+{
+    const struct doc *list = list_of(object), *order = list_of(old);
+    const uint32_t count = tree_count(list);
+    struct doc entries = doc_array(), metadata;
+    uint32_t same = 0;
+
+    if (count != tree_count(order) || count > MANAGED_FIELDS_ALL_MAX) {
+        return false;
+    }
+    while (same < count && is_same_manager(&list->elements[same], &order->elements[same])) {
+        same++;
+    }
+    if (same == count) {
+        return false;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct doc *entry = find_entry(list, &order->elements[i]);
+
+        if (entry == NULL || find_entry(order, &list->elements[i]) == NULL) {
+            return false;
+        }
+        tree_append(tree, &entries, *entry);
+    }
+    metadata = tree_shallow(tree, doc_get(object, bytes_of_string("metadata")));
+    tree_set(tree, &metadata, "managedFields", entries);
+    *out_object = tree_shallow(tree, object);
+    tree_set(tree, out_object, "metadata", metadata);
+    return tree->err == ERR_OK;
 }

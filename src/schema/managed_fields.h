@@ -29,6 +29,8 @@ struct managed_fields_writer {
     struct bytes subresource;         /* Empty: none. */
     struct bytes now;                 /* RFC 3339; empty: the time is not kept. */
     struct field_converter converter; /* Its failures stick in the tree. */
+    /* An update moves the time if the manager's set of fields changes, not if it sets a value. */
+    bool dates_ownership;
 };
 
 /* The managers after `before` became `after`, both decoded: the array for metadata.managedFields,
@@ -61,5 +63,10 @@ MUST_USE enum err managed_fields_apply(struct tree *tree, const struct schema_st
 
 /* Whether both objects are the same but for the times of their managers. */
 bool managed_fields_are_alike(struct tree *tree, const struct doc *a, const struct doc *b);
+
+/* `object` with its managers in the order of `old`. False if that is their order already, or if
+ * they are other managers. */
+bool managed_fields_reorder(
+    struct tree *tree, const struct doc *object, const struct doc *old, struct doc *out_object);
 
 #endif

@@ -419,6 +419,26 @@ static enum err mutate_change(struct admission_chain *chain, const struct admiss
     return writing->tree.err;
 }
 
+/* Managers are sorted by time. A new order alone must not give a log entry to a request that
+ * changes nothing, or to a heartbeat. */
+static void keep_manager_order(
+    struct writing *writing, const struct writing_change *change, struct doc *object)
+{
+    struct tree *tree = &writing->tree;
+    struct object_key key;
+    struct doc reordered;
+
+    if (writing->source.caller.is_controller || change->before == NULL ||
+        !managed_fields_reorder(tree, object, change->old, &reordered)) {
+        return;
+    }
+    if (managed_fields_are_alike(tree, &reordered, change->old) ||
+        (object_key_decode(object_key_encoded(change->before), &key) == ERR_OK &&
+            object_heartbeat_is(tree, &key, &reordered, change->old))) {
+        *object = reordered;
+    }
+}
+
 /* Run defaulting, field management, admission and validation for an update. */
 static enum err complete_change(
     struct writing *writing, const struct writing_change *change, struct doc *object)
@@ -447,6 +467,7 @@ static enum err complete_change(
     }
     TRY(field_manager_update(&tree, change->kind, &field_manager, change->old, object));
     prepare_change(writing, change, &held, object);
+    keep_manager_order(writing, change, object); /* Webhooks are not called for a heartbeat. */
     TRY(mutate_change(&chain, &admission, change, &held));
     TRY(admission_rules_apply(&admission));
     TRY(check_change(writing, change, &held, object));
@@ -469,6 +490,7 @@ enum err writing_change(
     writing->is_heartbeat = false;
     TRY(err);
     TRY(complete_change(writing, &change, object));
+    keep_manager_order(writing, &change, object);
     TRY(writing->tree.err);
     CHECK(writing->count >= first);
     if (!change.is_fence && managed_fields_are_alike(&writing->tree, object, &old)) {

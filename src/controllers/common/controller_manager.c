@@ -27,8 +27,9 @@ struct field_manager controller_manager_of(const struct writing *writing,
     const struct schema_kind *kind, const struct doc *old, const struct doc *wanted)
 {
     const struct bytes user = writing->source.caller.user;
-    struct managed_fields_writer writer = {
-        .manager = bytes_of_string("kube-controller-manager"), .now = writing->now};
+    struct managed_fields_writer writer = {.manager = bytes_of_string("kube-controller-manager"),
+        .now = writing->now,
+        .dates_ownership = true}; /* Logged decisions must replay to the same bytes. */
 
     if (kind->builtin == KIND_POD || !HAS(old, Object.metadata.managedFields) ||
         view_level(writing->source.view) < LEVEL_MANAGERS || changes_only_status(old, wanted)) {

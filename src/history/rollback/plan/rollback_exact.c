@@ -231,19 +231,38 @@ struct bytes rollback_exact_keeps(
 
 /* -- Field managers ---------------------------------------------------------------------------- */
 
-static bool has_manager(const struct doc *entries, const struct doc *entry)
+static bool is_same_manager(const struct doc *a, const struct doc *b)
 {
     static const field_id identity[] = {FIELD(ManagedFieldsEntry.manager),
         FIELD(ManagedFieldsEntry.operation), FIELD(ManagedFieldsEntry.subresource)};
 
-    for (uint32_t i = 0; i < entries->count; i++) {
-        bool is_same = true;
-
-        for (size_t j = 0; j < sizeof identity / sizeof identity[0]; j++) {
-            is_same = is_same && bytes_are_equal(field_get_text(&entries->elements[i], identity[j]),
-                                     field_get_text(entry, identity[j]));
+    for (size_t i = 0; i < sizeof identity / sizeof identity[0]; i++) {
+        if (!bytes_are_equal(field_get_text(a, identity[i]), field_get_text(b, identity[i]))) {
+            return false;
         }
-        if (is_same) {
+    }
+    return true;
+}
+
+static bool has_manager(const struct doc *entries, const struct doc *entry)
+{
+    FOR_EACH (other, entries) {
+        if (is_same_manager(other, entry)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* As tree_has(), but ignores the time, which moves whenever the manager sets a value. */
+static bool has_ownership(const struct doc *entries, const struct doc *entry)
+{
+    FOR_EACH (other, entries) {
+        if (is_same_manager(other, entry) &&
+            bytes_are_equal(GET_TEXT(other, ManagedFieldsEntry.apiVersion),
+                GET_TEXT(entry, ManagedFieldsEntry.apiVersion)) &&
+            doc_is_equal(
+                GET(other, ManagedFieldsEntry.fieldsV1), GET(entry, ManagedFieldsEntry.fieldsV1))) {
             return true;
         }
     }
@@ -259,12 +278,12 @@ struct doc rollback_exact_managers(
     struct doc managers = doc_array();
 
     FOR_EACH (item, GET_LIST(&subject->is, Object.metadata.managedFields)) {
-        if (tree_has(before, item) || !tree_has(after, item)) {
+        if (has_ownership(before, item) || !has_ownership(after, item)) {
             tree_append(planner->tree, &managers, *item);
         }
     }
     FOR_EACH (element, before) {
-        if (!tree_has(after, element) && !has_manager(&managers, element)) {
+        if (!has_ownership(after, element) && !has_manager(&managers, element)) {
             tree_append(planner->tree, &managers, *element);
         }
     }
