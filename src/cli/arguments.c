@@ -28,17 +28,20 @@ enum flag_kind {
 
 struct flag_row {
     const char *name;
-    enum flag_kind kind;
     const char *placeholder;
     uint64_t min;
     uint64_t max;
     const char *help;
     size_t offset;
+    enum flag_kind kind;
+    enum path_use path_use;
 };
 
 static const struct flag_row flags[FLAG_COUNT] = {
-#define FLAG(field, name, kind, placeholder, min, max, help)                                       \
-    {name, FLAG_##kind, placeholder, min, max, help, offsetof(struct arguments, field)},
+#define FLAG_PATH(use) FLAG_TEXT, .path_use = PATH_USE_##use
+#define FLAG_PATHS(use) FLAG_LIST, .path_use = PATH_USE_##use
+#define FLAG(field, name, type, placeholder, min, max, help)                                       \
+    {name, placeholder, min, max, help, offsetof(struct arguments, field), .kind = FLAG_##type},
 #include "cli/flag.def"
 #undef FLAG
 };
@@ -595,8 +598,10 @@ const char *arguments_alias(const struct subcommand *subcommand)
 
 struct arguments_flag arguments_flag(const struct subcommand *subcommand, int flag)
 {
-    struct arguments_flag found = {
-        .name = flags[flag].name, .placeholder = flags[flag].placeholder, .help = flags[flag].help};
+    struct arguments_flag found = {.name = flags[flag].name,
+        .placeholder = flags[flag].placeholder,
+        .help = flags[flag].help,
+        .path_use = flags[flag].path_use};
 
     for (size_t i = 0; i < sizeof short_forms / sizeof short_forms[0]; i++) {
         if (strcmp(short_forms[i][1] + strlen("--"), found.name) == 0) {

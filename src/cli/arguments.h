@@ -33,6 +33,19 @@ enum flag {
     FLAG_COUNT
 };
 
+/* What the server does with the path in a flag. */
+enum path_use {
+    PATH_USE_NONE,        /* The flag is no path. */
+    PATH_USE_OTHER,       /* The server does not have the flag. */
+    PATH_USE_INPUT,       /* It reads the file, which names no other files. */
+    PATH_USE_KUBECONFIG,  /* It reads the file with client_config_load(). */
+    PATH_USE_ADMISSION,   /* It reads the file with admission_config_load(). */
+    PATH_USE_MANIFESTS,   /* It reads the manifests in the directory and below. */
+    PATH_USE_PKI_DIR,     /* It reads the directory with adopted_keys_load(). */
+    PATH_USE_OUTPUT_FILE, /* It writes the file, and others beside it. */
+    PATH_USE_OUTPUT_DIR,  /* It writes in the directory. */
+};
+
 /* The values of a flag that may be repeated, with commas between them; "" if it is absent. */
 struct flag_list {
     char text[ARGUMENTS_LIST_MAX];
@@ -43,6 +56,8 @@ struct arguments {
 #define FLAG_TYPE_SWITCH bool
 #define FLAG_TYPE_TEXT const char *
 #define FLAG_TYPE_LIST struct flag_list
+#define FLAG_TYPE_PATH(use) FLAG_TYPE_TEXT
+#define FLAG_TYPE_PATHS(use) FLAG_TYPE_LIST
 #define FLAG_TYPE_CHOICE const char *
 #define FLAG_TYPE_ADDRESS const char *
 #define FLAG_TYPE_ADDRESS_OR_OFF const char *
@@ -121,6 +136,7 @@ struct arguments_flag {
     const char *short_form; /* "-n", or NULL. */
     const char *placeholder;
     const char *help;
+    enum path_use path_use;
 };
 
 /* The flag with the help text that fits `subcommand`. */

@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Stands in for systemctl in tests: start, stop, restart, kill, is-active, enable, and
+"""Stands in for systemctl in tests: start, stop, restart, kill, is-active, show, enable, and
 disable --now.
 
 It runs the ExecStart line of the package's unit in $UNITS, and like Type=notify it returns when the
 service reports that it is ready. Failed services are not restarted. Of the server's drop-in it
-obeys ExecStartPre and User.
+obeys ExecStartPre, ExecStartPost, User and UMask.
 """
 
+import contextlib
 import os
+import pathlib
 import re
 import select
 import signal
@@ -32,24 +34,43 @@ def stop(unit, number=signal.SIGTERM):
     if process is not None:
         signal.pidfd_send_signal(process, number)
         select.select([process], [], [])
+    stop_background(unit)
 
 
-def prepare_user(unit):
-    """Run ExecStartPre, and return the arguments of Popen for User."""
+def stop_background(unit):
+    """End what ExecStartPost has left running. Its process group stands in for the cgroup."""
+    path = pathlib.Path("/run/%s.group" % unit)
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        group = int(path.read_text(encoding="ascii"))
+        path.unlink()
+        os.killpg(group, signal.SIGKILL)
+
+
+def read_drop_in(unit):
     path = "/etc/systemd/system/%s.service.d/40-reckon-user.conf" % unit
     if not os.path.exists(path):
         return {}
     with open(path, encoding="utf-8") as file:
-        settings = dict(re.findall(r"^(\w+)=[-+]*(.*)", file.read(), re.MULTILINE))
-    with open("/var/log/%s.log" % unit, "a", encoding="utf-8") as log:
-        subprocess.run(settings["ExecStartPre"].split(), stdout=log, stderr=log, check=False)
-    return {"user": settings["User"], "group": settings["User"], "extra_groups": []}
+        return dict(re.findall(r"^(\w+)=[-+]*(.*)", file.read(), re.MULTILINE))
+
+
+def run_as_root(unit, command):
+    """Returns the command's process group."""
+    with open("/var/log/%s.log" % unit, "a", encoding="utf-8") as log, subprocess.Popen(
+            command.split(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd="/",
+            start_new_session=True) as process:
+        return process.pid
 
 
 def start(unit):
     if running(unit) is not None:
         return
-    user = prepare_user(unit)
+    stop_background(unit)
+    drop_in, user = read_drop_in(unit), {}
+    os.umask(int(drop_in.get("UMask", "022"), 8))
+    if drop_in:
+        run_as_root(unit, drop_in["ExecStartPre"])
+        user = {"user": drop_in["User"], "group": drop_in["User"], "extra_groups": []}
     with open("%s/%s.service.in" % (os.environ["UNITS"], unit), encoding="utf-8") as file:
         command = re.search(r"^ExecStart=(.*)", file.read(), re.MULTILINE).group(1)
     command = command.replace("@CMAKE_INSTALL_FULL_BINDIR@/", "")
@@ -66,12 +87,18 @@ def start(unit):
             file.write(str(service.pid))
         if notify not in select.select([notify, os.pidfd_open(service.pid)], [], [])[0]:
             sys.exit("%s failed with exit code %d" % (unit, service.wait()))
+    if "ExecStartPost" in drop_in:
+        pathlib.Path("/run/%s.group" % unit).write_text(
+            str(run_as_root(unit, drop_in["ExecStartPost"])), encoding="ascii")
 
 
 def main():
     verb = [word for word in sys.argv[1:] if not word.startswith("reckon-")]
     if verb == ["is-active", "--quiet"]:
         sys.exit(3 if running(sys.argv[-1].removesuffix(".service")) is None else 0)
+    if verb == ["show", "--property=ActiveState,Job"]:
+        print("ActiveState=%s\nJob=" % ("inactive" if running(sys.argv[-1]) is None else "active"))
+        return
     if verb[-1] == "--quiet":
         verb.pop()
         sys.argv.remove("--quiet")

@@ -35,13 +35,17 @@ echo secret >/etc/reckon/webhook.token
 echo '{clusters: [{name: a, cluster: {server: "https://10.0.0.1:1"}}], current-context: a,
   users: [{name: a, user: {tokenFile: webhook.token}}],
   contexts: [{name: a, context: {cluster: a, user: a}}]}' >/etc/reckon/webhook.yaml
+sed s/webhook.token/alerts.token/ /etc/reckon/webhook.yaml >/etc/reckon/alerts.yaml
+echo secret >/etc/reckon/alerts.token
 echo key | tee /var/lib/reckon/agent/key >/etc/reckon/agent.token
 chmod 755 /var/lib/reckon/agent
 chown 1000 /var/lib/reckon/agent/key
 """
 FLAGS = ("--backup-to /srv/backup --audit-log-path /var/log/reckon/audit.log "
          "--manifests /etc/reckon/manifests --token-auth-file /etc/reckon/tokens.csv "
-         "--authentication-token-webhook-config-file /etc/reckon/webhook.yaml")
+         "--authentication-token-webhook-config-file /etc/reckon/webhook.yaml "
+         "--incident-webhook /etc/reckon/alerts.yaml")
+FINDING = "(reckon doctor || :) | grep -E '^[a-z]+ +files ' | grep "
 OWNERS = ("find /etc/reckon /var/lib/reckon /var/log/reckon /srv -ignore_readdir_race "
           "-printf '%u:%g\\n' | sort -u")
 
@@ -174,6 +178,48 @@ def traps_do_not_reach_other_files(machine):
         assert machine.run("cat /var/victim; stat -c %U /var/victim") == "unchanged\nroot\n"
 
 
+def replaced_files_become_readable(machine):
+    machine.run("umask 077; cd /etc/reckon; echo new | install -m 600 /dev/stdin alerts.token; "
+                "mkdir renewed; echo new >renewed/token; "
+                "sed s,webhook.token,renewed/token, webhook.yaml >new; mv new webhook.yaml")
+    machine.wait(AS_SERVER + "cat /etc/reckon/{alerts.token,webhook.yaml,renewed/token}")
+    machine.run("install -m 600 -o daemon /etc/reckon/{webhook,alerts}.token")
+    machine.wait(FINDING + "'^warning.*alerts.token.*chown it to root:root'")
+    machine.run("chown root:root /etc/reckon/alerts.token; chmod g+r /etc/reckon/renewed")
+    machine.wait(FINDING + "^ok")
+    watcher = machine.run("pgrep -f '^/usr/bin/reckon service watch'").strip()
+    # CAP_CHOWN, CAP_DAC_READ_SEARCH, CAP_SETGID and CAP_SETUID.
+    machine.run("grep 'CapPrm:.0*c5$' /proc/%s/status" % watcher)
+    machine.run("systemctl restart reckon-server; "
+                "! grep -s 'State:.[RS]' /proc/%s/status" % watcher)
+
+
+def files_of_the_environment_become_readable(machine):
+    """No S3 service answers, but the server does not start without the file."""
+    put = ("printf '[default]\\naws_access_key_id = a\\naws_secret_access_key = b\\n' "
+           "| install -m 600 /dev/stdin /etc/reckon/aws")
+    machine.run(put + "; cp /etc/reckon/server.yaml .; "
+                "sed -i 's,^backup-to:.*,backup-to: s3://backups/prod,' /etc/reckon/server.yaml; "
+                "printf '[Service]\\nEnvironment=AWS_SHARED_CREDENTIALS_FILE=/etc/reckon/aws "
+                "AWS_ENDPOINT_URL=http://10.0.0.1:1\\n' >%s/aws.conf; "
+                "systemctl daemon-reload; systemctl restart reckon-server; %s" % (DROP_INS, put))
+    machine.wait(AS_SERVER + "cat /etc/reckon/aws")
+    machine.run("cp server.yaml /etc/reckon; rm %s/aws.conf; systemctl daemon-reload" % DROP_INS)
+
+
+def confine_starts_what_systemd_was_starting(machine):
+    machine.run("printf '[Service]\\nRestartSec=1h\\n' >%s/pause.conf; systemctl daemon-reload; "
+                "chown daemon: /etc/reckon/tokens.csv; chmod 600 /etc/reckon/tokens.csv; "
+                "! systemctl restart reckon-server" % DROP_INS)
+    assert machine.run("systemctl show -P SubState reckon-server") == "auto-restart\n"
+    machine.run("chown root: /etc/reckon/tokens.csv; reckon service confine")
+    assert machine.run("systemctl show -P ActiveState reckon-server") != "inactive\n"
+    machine.wait("systemctl is-active reckon-server")
+    machine.run("rm %s/pause.conf; systemctl stop reckon-server; reckon service confine" % DROP_INS)
+    assert machine.run("systemctl show -P ActiveState reckon-server") == "inactive\n"
+    machine.run("systemctl start reckon-server")
+
+
 def check_new(machine, reckon):
     machine.unpack(reckon, current)
     machine.run("sh postinst configure ''; test ! -e %s; %s" % (DATA, FILES))
@@ -190,11 +236,14 @@ def check_new(machine, reckon):
     expect_confined(machine)
     machine.run("systemd-analyze security --offline=true --threshold=20 reckon-server.service "
                 "| tail -n 1")
+    replaced_files_become_readable(machine)
+    confine_starts_what_systemd_was_starting(machine)
     commands_leave_files_of_the_server(machine)
     traps_do_not_reach_other_files(machine)
     machine.run("rm -r %s /srv/backup/*; reckon restore saved --encryption-keys keys --data %s "
                 "--advertise 10.0.0.1:7420; systemctl start reckon-server" % (DATA, DATA))
     expect_confined(machine)
+    files_of_the_environment_become_readable(machine)
     machine.run("systemctl disable --now reckon-server; sh postrm purge; test ! -e %s; "
                 "! grep reckon /etc/passwd /etc/group" % DROP_INS)
 

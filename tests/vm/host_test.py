@@ -52,7 +52,7 @@ def check_sandbox_errors(guest):
     default = "data: /var/lib/reckon/server\naudit-log-path: '-'\naudit-policy-file: "
     for settings, hint in (("data: /srv/reckon", "ReadWritePaths="),
                            ("data: /var/lib/reckon/foreign", "reckon service confine"),
-                           (default + "/root/policy.yaml", "ProtectHome="),
+                           (default + "/root/policy.yaml", "/root/policy.yaml .*: move it to"),
                            (default + "/tmp/policy.yaml", "move it to /etc/reckon")):
         guest.run("cat >/etc/reckon/server.yaml; systemctl start reckon-server && exit 1; "
                   "systemctl stop reckon-server", settings.encode())

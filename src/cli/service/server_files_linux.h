@@ -3,8 +3,9 @@
  * Gives the server's user the files and directories that server.yaml names, or takes them back.
  *
  * Thread   one; blocking. It needs root, and the user of env_posix_user_set().
- * Promise  no path that the user controls is followed, and no directory that holds other files
- *          changes its owner. One bad path does not stop the work on the others.
+ * Promise  only root chooses the files: no path that the user controls is followed, and no
+ *          directory that holds other files changes its owner. One bad path does not stop the work
+ * on the others.
  */
 #ifndef CLI_SERVICE_SERVER_FILES_LINUX_H
 #define CLI_SERVICE_SERVER_FILES_LINUX_H
@@ -23,7 +24,9 @@ struct server_files_options {
     bool creates;    /* Create the missing directories that the server used to create as root. */
     /* Also transfer a directory that holds a backup, although other servers may share it. */
     bool moves_backup;
-    FILE *report; /* Gets one line per change; may be NULL. */
+    bool is_running; /* The server runs: transfer only its inputs, and report missing ones too. */
+    bool has_servers_environment; /* Also transfer the files that environment variables name. */
+    FILE *report;                 /* Gets one line per change; may be NULL. */
 };
 
 struct server_files {

@@ -5,8 +5,33 @@
 #ifndef CLI_SERVICE_SERVER_FILES_LINUX_IMPL_H
 #define CLI_SERVICE_SERVER_FILES_LINUX_IMPL_H
 
+#include <sys/stat.h>
+
 #include "cli/service/server_files_linux.h"
 #include "cli/setup/unit_paths_linux.h"
+
+#define FOUND_FILE_NAME_SIZE 32
+
+/* Who can change a file or a directory, from the most trusted to the least. */
+enum file_writer { FILE_WRITER_ROOT, FILE_WRITER_OTHERS, FILE_WRITER_SERVER };
+
+struct found_file {
+    int fd; /* O_PATH, or -1. */
+    struct stat status;
+    enum file_writer path_writer; /* Who can make the path lead elsewhere; set on failure too. */
+};
+
+/* Returns an errno, or 0. EPERM: the server's user can change the path, so it was not followed. */
+int found_file_open(struct found_file *found, const struct server_files *files, const char *path);
+
+void found_file_close(struct found_file *found);
+
+/* A path that leads to the open file, whatever happens to its name. */
+void found_file_name(const struct found_file *found, char out_name[FOUND_FILE_NAME_SIZE]);
+
+/* Who can change the contents. */
+enum file_writer found_file_writer(
+    const struct found_file *found, const struct server_files *files);
 
 /* Report a change. Returns whether to make it. */
 bool server_files_announce(const struct server_files *files, const char *path, const char *change);
@@ -22,9 +47,10 @@ MUST_USE enum err server_files_set_group(
 MUST_USE enum err server_files_open_parents(
     const struct server_files *files, const char *path, struct error *error);
 
-/* Transfer a path that the server reads, and the files that it refers to. */
+/* Transfer a path that the server reads, and the files that it refers to. `error` must be
+ * zeroed. */
 MUST_USE enum err server_files_transfer_input(
-    const struct server_files *files, int flag, const char *path, struct error *error);
+    const struct server_files *files, enum path_use use, const char *path, struct error *error);
 
 /* Transfer a directory in which the server writes. */
 MUST_USE enum err server_files_transfer_output(

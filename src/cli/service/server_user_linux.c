@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "base/text_match.h"
 #include "base/try.h"
+#include "cli/service/file_watch_linux.h"
 #include "cli/syntax/settings.h"
 
 /* useradd takes the highest free ID of this range, which lies above those of ordinary users and
@@ -183,6 +184,17 @@ enum err server_user_transfer(const struct service_setup *server,
     return err == ERR_OK ? ERR_OK : error_set(error, err, "%s", files.error.text);
 }
 
+static void check_files(
+    const struct service_setup *server, doctor_finding_fn on_finding, void *data)
+{
+    struct doctor_finding finding;
+
+    if (server_user_is_enabled() && service_setup_is_active(server)) {
+        file_watch_check(FILE_WATCH_STATUS, &finding);
+        on_finding(data, &finding);
+    }
+}
+
 void server_user_check(doctor_finding_fn on_finding, void *data)
 {
     static const struct doctor_finding confined = {
@@ -201,5 +213,6 @@ void server_user_check(doctor_finding_fn on_finding, void *data)
         service_setup_open(&server, env, SUBCOMMAND_server, dir, &ignored) == ERR_OK &&
         server.is_member) {
         on_finding(data, server_user_is_enabled() ? &confined : &root);
+        check_files(&server, on_finding, data);
     }
 }

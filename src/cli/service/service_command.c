@@ -10,6 +10,7 @@
 #include "base/env_posix.h"
 #include "base/try.h"
 #include "cli/output/shown_print.h"
+#include "cli/service/file_watch_linux.h"
 #include "cli/service/server_user_linux.h"
 
 #define UNIT "reckon-server"
@@ -83,7 +84,7 @@ static enum err apply(
         TRY(server_user_enable(false, error));
         TRY(systemctl(service, "daemon-reload", NULL, error));
     }
-    return service->server.was_active ? systemctl(service, "start", UNIT, error) : ERR_OK;
+    return service_setup_resume(&service->server, error);
 }
 
 static enum err go_back(struct service *service, bool was_confined, struct error *error)
@@ -96,6 +97,7 @@ static enum err go_back(struct service *service, bool was_confined, struct error
         (void)!service_setup_run(service->env, journal, NULL, NULL);
     }
     if (apply(service, was_confined, service->has_moved_backup, error) != ERR_OK) {
+        (void)!service_setup_resume(&service->server, NULL);
         error_prefix(error, "%.200s; going back failed too", cause.text);
         return error->code;
     }
@@ -152,7 +154,9 @@ static enum err switch_user(
         return go_back(&service, was_confined, error);
     }
     printf(service.server.was_active ? "the server was restarted, and runs as %s\n"
-                                     : "the server is stopped, and will run as %s\n",
+           : service.server.was_starting
+               ? "the server was not ready, and systemd is starting it as %s\n"
+               : "the server is stopped, and will run as %s\n",
         is_confined ? SERVER_USER : "root");
     return ERR_OK;
 }
@@ -176,7 +180,8 @@ enum exit_code run_service_unconfine(const struct arguments *arguments)
 static enum err prepare(const struct arguments *arguments, struct error *error)
 {
     AUTO(service_deinit) struct service service = {0};
-    const struct server_files_options options = {.creates = true, .report = stdout};
+    const struct server_files_options options = {
+        .creates = true, .has_servers_environment = true, .report = stdout};
     enum err err = service_init(&service, arguments, error);
 
     /* With invalid settings, the server still gets server.yaml, so that it reports them. */
@@ -191,4 +196,22 @@ enum exit_code run_service_prepare(const struct arguments *arguments)
     struct error error = {0};
 
     return finish("service prepare", prepare(arguments, &error), &error);
+}
+
+/* -- While the server runs --------------------------------------------------------------------- */
+
+static enum err watch(const struct arguments *arguments, struct error *error)
+{
+    AUTO(service_deinit) struct service service = {0};
+
+    TRY(service_init(&service, arguments, error));
+    TRY(file_watch_detach(error));
+    file_watch_run(&service.server);
+}
+
+enum exit_code run_service_watch(const struct arguments *arguments)
+{
+    struct error error = {0};
+
+    return finish("service watch", watch(arguments, &error), &error);
 }

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -10,6 +11,7 @@
 #include "base/auto.h"
 #include "base/env_posix.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "base/try.h"
 #include "cli/service/server_user_linux.h"
 #include "cli/setup/config_edit.h"
@@ -122,7 +124,7 @@ void service_setup_close(struct service_setup *setup)
 
 static bool is_relative_path(const struct arguments_flag *flag, const char *value)
 {
-    return unit_paths_is_path_flag(flag) && value[0] != '/' && strcmp(value, "-") != 0 &&
+    return flag->path_use != PATH_USE_NONE && value[0] != '/' && strcmp(value, "-") != 0 &&
            strstr(value, "://") == NULL;
 }
 
@@ -239,9 +241,7 @@ static void undo(const struct service_setup *setup, const char *unit)
     (void)!service_setup_run(setup->env, journal, NULL, NULL);
     (void)!data_dir_write_path(setup->env, setup->path, buffer_bytes(&setup->former), NULL);
     (void)!update_drop_in(setup, buffer_bytes(&setup->former), &(struct error){0});
-    if (setup->was_active) {
-        (void)!systemctl(setup, "start", unit, NULL);
-    }
+    (void)!service_setup_resume(setup, NULL);
 }
 
 enum err service_setup_edited(
@@ -252,12 +252,62 @@ enum err service_setup_edited(
         buffer_bytes(&setup->text), setup->subcommand, out_settings, &setup->arena, error);
 }
 
+bool service_setup_is_active(const struct service_setup *setup)
+{
+    char unit[UNIT_SIZE];
+
+    snprintf(unit, sizeof unit, "reckon-%s", setup->subcommand->words);
+    return systemctl(setup, "is-active", unit, NULL) == ERR_OK;
+}
+
+enum err service_setup_resume(const struct service_setup *setup, struct error *error)
+{
+    char unit[UNIT_SIZE];
+    const char *const queue[] = {"systemctl", "start", "--no-block", unit, NULL};
+
+    snprintf(unit, sizeof unit, "reckon-%s", setup->subcommand->words);
+    if (setup->was_active) {
+        return systemctl(setup, "start", unit, error);
+    }
+    return setup->was_starting ? service_setup_run(setup->env, queue, NULL, error) : ERR_OK;
+}
+
+/* Between two attempts a service is activating or deactivating. One that waits for another unit is
+ * inactive, but has a job. */
+static bool is_starting(const struct service_setup *setup, const char *unit)
+{
+    const char *const args[] = {"systemctl", "show", "--property=ActiveState,Job", unit, NULL};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = PATH_MAX};
+    AUTO(folder_close) int fd = memfd_create("systemctl", MFD_CLOEXEC);
+    char path[PATH_MAX];
+    struct bytes line;
+
+    snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    if (service_setup_run(setup->env, args, path, NULL) != ERR_OK ||
+        data_dir_read_path(setup->env, path, &text, NULL) != ERR_OK) {
+        return false;
+    }
+    for (struct bytes rest = buffer_bytes(&text); text_next(&rest, '\n', &line);) {
+        if (text_is(line, "ActiveState=active") || text_ends_with(line, "activating") ||
+            (text_begins(line, "Job=") && !text_is(line, "Job="))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void note_state(struct service_setup *setup, const char *unit)
+{
+    setup->was_active |= service_setup_is_active(setup);
+    setup->was_starting |= !setup->was_active && is_starting(setup, unit);
+}
+
 enum err service_setup_stop(struct service_setup *setup, struct error *error)
 {
     char unit[UNIT_SIZE];
 
     snprintf(unit, sizeof unit, "reckon-%s", setup->subcommand->words);
-    setup->was_active = systemctl(setup, "is-active", unit, NULL) == ERR_OK;
+    note_state(setup, unit);
     return systemctl(setup, "stop", unit, error);
 }
 
@@ -272,7 +322,7 @@ enum err service_setup_start(struct service_setup *setup, struct error *error)
     TRY(data_dir_write_path(setup->env, setup->path, buffer_bytes(&setup->text), error));
     snprintf(unit, sizeof unit, "reckon-%s", setup->subcommand->words);
     printf("starting %s with %s\n", unit, setup->path);
-    setup->was_active |= systemctl(setup, "is-active", unit, NULL) == ERR_OK;
+    note_state(setup, unit);
     err = systemctl(setup, "restart", unit, error);
     if (err != ERR_OK) {
         undo(setup, unit);

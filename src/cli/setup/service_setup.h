@@ -26,6 +26,7 @@ struct service_setup {
     struct arguments settings; /* Parsed from the original file. */
     bool is_member;            /* Its data directory belongs to a cluster. */
     bool was_active;           /* It ran before this command stopped or restarted it. */
+    bool was_starting;         /* It did not, but systemd was starting it or about to try again. */
 };
 
 /* The path PREFIX`name`, if this program is PREFIX/bin/reckon and that path exists. */
@@ -62,6 +63,12 @@ MUST_USE enum err service_setup_prepare_paths(
 /* Parse the edited settings. They point into `setup`. */
 MUST_USE enum err service_setup_edited(
     struct service_setup *setup, struct arguments *out_settings, struct error *error);
+
+/* Whether the service runs, and has reported that it is ready. */
+bool service_setup_is_active(const struct service_setup *setup);
+
+/* Start the service again if this command has stopped it. It waits only for one that was ready. */
+MUST_USE enum err service_setup_resume(const struct service_setup *setup, struct error *error);
 
 /* Stop the service, so that its data directory can be changed before service_setup_start(). */
 MUST_USE enum err service_setup_stop(struct service_setup *setup, struct error *error);

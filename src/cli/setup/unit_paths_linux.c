@@ -18,13 +18,6 @@
 
 #define EDIT "with systemctl edit reckon-server"
 
-bool unit_paths_is_path_flag(const struct arguments_flag *flag)
-{
-    struct bytes placeholder = bytes_of_string(flag->placeholder != NULL ? flag->placeholder : "");
-
-    return text_begins(placeholder, "FILE") || text_begins(placeholder, "DIR");
-}
-
 bool unit_paths_is_below(const char *path, const char *dir)
 {
     size_t size = strlen(dir);
@@ -47,14 +40,15 @@ enum err unit_paths_for_each(enum subcommand_id service, const struct arguments 
 {
     for (int flag = 0; flag < FLAG_COUNT; flag++) {
         const struct arguments_flag row = arguments_flag(arguments_subcommand(service), flag);
-        bool is_output_file = flag == FLAG_audit_log_path || flag == FLAG_witness;
+        bool is_output_file = row.path_use == PATH_USE_OUTPUT_FILE;
         struct unit_path use = {.service = service,
             .flag = flag,
-            .is_written = is_output_file || flag == FLAG_data || flag == FLAG_backup_to};
+            .use = row.path_use,
+            .is_written = is_output_file || row.path_use == PATH_USE_OUTPUT_DIR};
         char number[ARGUMENTS_NUMBER_SIZE];
         struct bytes rest, item;
 
-        if (!settings->given[flag] || !unit_paths_is_path_flag(&row)) {
+        if (!settings->given[flag] || row.path_use == PATH_USE_NONE) {
             continue;
         }
         rest = bytes_of_string(arguments_value(settings, flag, number));
@@ -228,13 +222,16 @@ static int find_obstacle(const struct unit_path *use)
 static enum err check(const struct unit_path *use, void *data, struct error *error)
 {
     int obstacle = find_obstacle(use);
+    bool is_hidden = obstacle == EACCES && is_in_home(use->path) && access("/home", X_OK) != 0;
 
     (void)data;
-    if (obstacle == ENOENT && is_temporary(use->path)) {
+    /* ProtectHome=read-only does not let the server's own user into a private home directory. */
+    if ((obstacle == ENOENT && is_temporary(use->path)) || (is_hidden && geteuid() != 0)) {
         return error_set(error, ERR_FORBIDDEN,
-            "systemd hides %.120s from the server: move it to /etc/reckon", use->path);
+            "systemd hides %.120s from the server: move it to %s", use->path,
+            use->is_written ? DEFAULT_DATA_ROOT : "/etc/reckon");
     }
-    if (obstacle == EACCES && is_in_home(use->path) && access("/home", X_OK) != 0) {
+    if (is_hidden) {
         return error_set(error, ERR_FORBIDDEN,
             "systemd hides %.120s from the server: move it, or set ProtectHome=read-only " EDIT,
             use->path);

@@ -18,14 +18,12 @@
 struct unit_path {
     enum subcommand_id service;
     int flag;
+    enum path_use use;
     bool is_written;
     char path[PATH_MAX];
 };
 
 typedef enum err (*unit_path_fn)(const struct unit_path *use, void *data, struct error *error);
-
-/* Whether the values of a flag can be paths. */
-bool unit_paths_is_path_flag(const struct arguments_flag *flag);
 
 /* Whether `path` is `dir` or lies in it, judged by the text alone. */
 bool unit_paths_is_below(const char *path, const char *dir);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "security/adopt/key_bundle.h"
@@ -15,6 +16,19 @@ struct source {
     struct env *env;
     const char *dir;
 };
+
+const char *const adopted_keys_file_names[] = {
+    "ca.crt", "ca.key", "sa.key", "sa.pub", "front-proxy-ca.crt", "front-proxy-ca.key", NULL};
+
+static bool is_listed(const char *name)
+{
+    const char *const *listed = adopted_keys_file_names;
+
+    while (*listed != NULL && strcmp(*listed, name) != 0) {
+        listed++;
+    }
+    return *listed != NULL;
+}
 
 static enum err append_block(struct buffer *out, struct bytes block)
 {
@@ -37,6 +51,7 @@ static enum err read_blocks(const struct source *source, const char *name, const
     struct bytes rest, block;
     enum err err = ERR_OK;
 
+    CHECK(is_listed(name)); /* The server's user gets no other file. */
     snprintf(path, sizeof path, "%s/%s", source->dir, name);
     snprintf(marker, sizeof marker, "%s-----", label_end);
     TRY(key_file_read(source->env, path, &text, error));

@@ -12,6 +12,9 @@
 
 #include "server/authority.h"
 
+/* The files that adopted_keys_load() may read. NULL ends the list. */
+extern const char *const adopted_keys_file_names[];
+
 /* Fill an empty `authority` from a directory in kubeadm's layout: ca.crt and ca.key, and, if
  * present, sa.key, sa.pub, front-proxy-ca.crt and front-proxy-ca.key. The error names the file. */
 MUST_USE enum err adopted_keys_load(

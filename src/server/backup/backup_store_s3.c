@@ -21,6 +21,7 @@
 #include "server/backup/s3_location.h"
 #include "server/backup/s3_signature.h"
 #include "server/backup/s3_text.h"
+#include "server/config/reloaded_file.h"
 #include "server/data_dir.h"
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -32,6 +33,7 @@ enum {
     REDIRECTS_MAX = 3,
     VERSIONS_SIZE_MAX = 1 << 30,
     RESPONSE_MAX = 8 << 20,
+    CA_SIZE_MAX = 8 << 20,
     PAGES_MAX = 1 << 20,
     CONNECT_S = 5,
     STALL_S = 15, /* A transfer that stays below STALL_BYTES per second for this long fails. */
@@ -52,8 +54,9 @@ struct s3 {
     char bucket[2 * SETTING_MAX + 4];        /* The bucket's path. */
     char prefix[SETTING_MAX + 2];            /* Empty, or ends with a slash. */
     const char *encryption, *encryption_key; /* For the headers of an upload; may be NULL. */
-    struct map deleted;   /* The version ID of each deleted object in the last listing, by name. */
-    struct arena arena;   /* Owns the contents of `deleted`. */
+    struct map deleted; /* The version ID of each deleted object in the last listing, by name. */
+    struct arena arena; /* Owns the contents of `deleted`. */
+    struct reloaded_file credentials, ca;
     char region_hint[64]; /* The last response's x-amz-bucket-region. */
     char transport_error[CURL_ERROR_SIZE];
 };
@@ -80,11 +83,23 @@ static struct bytes text_or_none(const char *text)
     return bytes_of_string(text != NULL ? text : "");
 }
 
-static enum err read_credentials(const struct backup_store *store, struct buffer *file,
-    struct s3_credentials *out_credentials, struct error *error)
+/* Also reads the CA. The credentials are valid until the next call. */
+static enum err read_credentials(
+    struct s3 *s3, struct s3_credentials *out_credentials, struct error *error)
 {
-    const struct backup_store_options *options = &store->options;
+    const struct backup_store_options *options = &s3->store.options;
     enum err err;
+
+    if (options->ca_file != NULL && reloaded_file_read(&s3->ca, s3->store.env, options->ca_file,
+                                        CA_SIZE_MAX, error) != ERR_OK) {
+        error_prefix(error, "--backup-s3-endpoint-ca");
+        return ERR_INVALID;
+    }
+    /* libcurl would use the system's CAs in its place. */
+    if (options->ca_file != NULL && s3->ca.text.size == 0) {
+        return error_set(
+            error, ERR_INVALID, "--backup-s3-endpoint-ca: %s is empty", options->ca_file);
+    }
 
     if (options->credentials == NULL) {
         *out_credentials = (struct s3_credentials){text_or_none(options->access_key),
@@ -95,9 +110,11 @@ static enum err read_credentials(const struct backup_store *store, struct buffer
                          "S3 needs --backup-s3-credentials, or AWS_ACCESS_KEY_ID and "
                          "AWS_SECRET_ACCESS_KEY");
     }
-    err = data_dir_read_path(store->env, options->credentials, file, error);
+    err = reloaded_file_read(
+        &s3->credentials, s3->store.env, options->credentials, DATA_FILE_SIZE_MAX, error);
     if (err == ERR_OK) {
-        err = s3_credentials_parse(buffer_bytes(file), options->profile, out_credentials, error);
+        err = s3_credentials_parse(
+            buffer_bytes(&s3->credentials.text), options->profile, out_credentials, error);
         if (err != ERR_OK) {
             error_prefix(error, "%s", options->credentials);
         }
@@ -158,7 +175,9 @@ static void set_options(struct s3 *s3, const struct request *request, const char
     (void)set(curl, CURLOPT_NOPROGRESS, 0L);
     (void)set(curl, CURLOPT_ERRORBUFFER, s3->transport_error);
     if (s3->store.options.ca_file != NULL) {
-        (void)set(curl, CURLOPT_CAINFO, s3->store.options.ca_file);
+        struct curl_blob ca = {s3->ca.text.base, s3->ca.text.size, CURL_BLOB_COPY};
+
+        (void)set(curl, CURLOPT_CAINFO_BLOB, &ca);
     }
     if (request->body.size > 0) {
         (void)set(curl, CURLOPT_POSTFIELDSIZE, (long)request->body.size);
@@ -299,12 +318,11 @@ static enum err check_status(
 
 static enum err attempt(struct s3 *s3, const struct request *request, struct error *error)
 {
-    AUTO(pki_secret_deinit) struct buffer file = {.size_max = DATA_FILE_SIZE_MAX};
     struct s3_credentials credentials;
     long status = 0;
     CURLcode code;
 
-    TRY(read_credentials(&s3->store, &file, &credentials, error));
+    TRY(read_credentials(s3, &credentials, error));
     code = perform(s3, request, &credentials);
     if (code == CURLE_WRITE_ERROR) {
         return error_set(error, ERR_TOO_BIG, "the response is larger than %zu bytes",
@@ -588,6 +606,8 @@ static void close_s3(struct backup_store *store)
         (void)s3->lib.curl_multi_cleanup(s3->timer);
         s3->lib.curl_global_cleanup();
     }
+    reloaded_file_deinit(&s3->credentials);
+    reloaded_file_deinit(&s3->ca);
     map_deinit(&s3->deleted);
     arena_deinit(&s3->arena);
     free(s3);
@@ -675,18 +695,10 @@ static enum err read_settings(struct s3 *s3, struct error *error)
 
 static enum err prepare(struct s3 *s3, struct error *error)
 {
-    AUTO(pki_secret_deinit) struct buffer file = {.size_max = DATA_FILE_SIZE_MAX};
-    AUTO(env_file_close) struct env_file *ca = NULL;
-    const char *ca_file = s3->store.options.ca_file;
     struct s3_credentials credentials;
 
     TRY(read_settings(s3, error));
-    TRY(read_credentials(&s3->store, &file, &credentials, error));
-    if (ca_file != NULL &&
-        env_file_open(s3->store.env, ca_file, ENV_FILE_READ_ONLY, &ca, error) != ERR_OK) {
-        error_prefix(error, "--backup-s3-endpoint-ca");
-        return ERR_INVALID;
-    }
+    TRY(read_credentials(s3, &credentials, error));
     TRY(libcurl_load(&s3->lib, error));
     s3->is_loaded = true;
     s3->curl = s3->lib.curl_easy_init();

@@ -11,7 +11,6 @@
 #include "schema/tree.h"
 #include "security/tls.h"
 #include "server/data_dir.h"
-#include "server/remote/client_config.h"
 
 enum { PLUGINS_MAX = 2 };
 
@@ -21,12 +20,14 @@ struct loader {
     struct webhook_credentials credentials;
     struct cluster_settings *settings;
     struct bytes mounts;
+    const struct client_config_visitor *visitor;
     struct error *error;
 };
 
-struct bytes admission_config_host_path(struct bytes mounts, struct bytes path, struct arena *arena)
+/* Replace the longest of the mounts with which `path` begins. Empty if the arena is full. */
+static struct bytes on_host(const struct loader *loader, struct bytes path)
 {
-    struct bytes rest = mounts, found = path, from, to;
+    struct bytes rest = loader->mounts, found = path, from, to;
     size_t longest = 0;
 
     while (text_next(&rest, ',', &to) && text_next(&to, '=', &from)) {
@@ -34,16 +35,11 @@ struct bytes admission_config_host_path(struct bytes mounts, struct bytes path, 
             memcmp(path.base, from.base, from.size) == 0 &&
             (from.size == path.size || path.base[from.size] == '/')) {
             longest = from.size;
-            found = text_format(arena, "%.*s%.*s", TEXT_OF(to),
+            found = text_format(loader->arena, "%.*s%.*s", TEXT_OF(to),
                 TEXT_OF(bytes_of(path.base + longest, path.size - longest)));
         }
     }
     return found;
-}
-
-static struct bytes on_host(const struct loader *loader, struct bytes path)
-{
-    return admission_config_host_path(loader->mounts, path, loader->arena);
 }
 
 /* Parse the YAML file `name`. A relative name is resolved against the directory of `*path`, and
@@ -60,7 +56,9 @@ static enum err read_yaml(
         return error_set(loader->error, ERR_INVALID, "expected the name of a file");
     }
     *path = (const char *)joined.base;
-    TRY(data_dir_read_path(loader->env, *path, &text, loader->error));
+    TRY(loader->visitor != NULL
+            ? loader->visitor->read(loader->visitor->data, *path, &text, loader->error)
+            : data_dir_read_path(loader->env, *path, &text, loader->error));
     err = doc_yaml_decode(buffer_bytes(&text), loader->arena, out_doc, loader->error);
     if (err != ERR_OK) {
         error_prefix(loader->error, "%s", *path);
@@ -87,10 +85,10 @@ static enum err add_user(
 {
     AUTO(tls_context_destroy) struct tls_context *context = NULL;
     struct client_config user;
-    enum err err = client_config_load_user(
-        loader->env, path, tree_at(item, "user"), loader->arena, &user, loader->error);
+    enum err err = client_config_load_user(loader->env, path, tree_at(item, "user"),
+        loader->visitor, loader->arena, &user, loader->error);
 
-    if (err == ERR_OK && user.certificate.data.size > 0) {
+    if (err == ERR_OK && loader->visitor == NULL && user.certificate.data.size > 0) {
         const struct tls_options tls = {.certificate = user.certificate.data,
             .key = user.key.data,
             .trusts_anybody = true,
@@ -193,6 +191,7 @@ enum err admission_config_load(struct env *env, struct admission_config_file fil
         .arena = arena,
         .settings = settings,
         .mounts = bytes_of_string(file.mounts != NULL ? file.mounts : ""),
+        .visitor = file.visitor,
         .error = error};
     const char *path = file.path, *read = "";
     struct doc config = doc_null();

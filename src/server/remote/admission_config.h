@@ -13,17 +13,15 @@
 #include "api/webhook/webhook_credentials.h"
 #include "base/env.h"
 #include "schema/config/cluster_setting.h"
+#include "server/remote/client_config.h"
 
 #define ADMISSION_CONFIG_USERS_MAX 1000
 
 struct admission_config_file {
     const char *path;
     const char *mounts; /* "FROM=TO,...": directories to replace in the paths inside; or NULL. */
+    const struct client_config_visitor *visitor; /* May be NULL. */
 };
-
-/* Replace the longest of the `mounts` with which `path` begins. Empty if `arena` is full. */
-struct bytes admission_config_host_path(
-    struct bytes mounts, struct bytes path, struct arena *arena);
 
 /* Also sets all `settings` that such a file can have. ERR_INVALID names the file and the field;
  * other errors as client_config_load(). */

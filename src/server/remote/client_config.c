@@ -249,6 +249,7 @@ struct loading {
     struct env *env;
     struct arena *arena;
     struct bytes dir; /* The kubeconfig's directory, from client_config_dir(). */
+    const struct client_config_visitor *visitor;
 };
 
 static enum err load_value(
@@ -263,6 +264,10 @@ static enum err load_value(
         return ERR_OK;
     }
     path = text_format(loading->arena, "%.*s%.*s", TEXT_OF(dir), TEXT_OF(value->file));
+    if (path.size > 0 && loading->visitor != NULL) {
+        loading->visitor->note(loading->visitor->data, (const char *)path.base);
+        return ERR_OK;
+    }
     err = path.size == 0 ? ERR_NO_MEMORY
                          : key_file_read(loading->env, (const char *)path.base, &content, error);
     if (err == ERR_OK && content.size == 0) {
@@ -314,6 +319,19 @@ static enum err load_files(
     return load_token(loading, &config->token, error);
 }
 
+bool client_config_is_same(const struct client_config *one, const struct client_config *other)
+{
+    return bytes_are_equal(one->server, other->server) &&
+           bytes_are_equal(one->proxy, other->proxy) &&
+           bytes_are_equal(one->username, other->username) &&
+           bytes_are_equal(one->password, other->password) &&
+           one->skips_verification == other->skips_verification &&
+           bytes_are_equal(one->authority.data, other->authority.data) &&
+           bytes_are_equal(one->certificate.data, other->certificate.data) &&
+           bytes_are_equal(one->key.data, other->key.data) &&
+           bytes_are_equal(one->token.data, other->token.data);
+}
+
 struct bytes client_config_dir(const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -322,9 +340,10 @@ struct bytes client_config_dir(const char *path)
 }
 
 enum err client_config_load_user(struct env *env, const char *path, const struct doc *user,
-    struct arena *arena, struct client_config *out_config, struct error *error)
+    const struct client_config_visitor *visitor, struct arena *arena,
+    struct client_config *out_config, struct error *error)
 {
-    const struct loading loading = {.env = env, .arena = arena, .dir = client_config_dir(path)};
+    const struct loading loading = {env, arena, client_config_dir(path), visitor};
 
     *out_config = (struct client_config){0};
     TRY(decode_user(user, false, arena, out_config, error));
@@ -336,9 +355,11 @@ enum err client_config_load(struct env *env, const char *path,
     struct client_config *out_config, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = CLIENT_CONFIG_SIZE_MAX};
-    const struct loading loading = {.env = env, .arena = arena, .dir = client_config_dir(path)};
+    const struct client_config_visitor *visitor = options->visitor;
+    const struct loading loading = {env, arena, client_config_dir(path), visitor};
     struct client_config config;
-    enum err err = data_dir_read_path(env, path, &text, error);
+    enum err err = visitor != NULL ? visitor->read(visitor->data, path, &text, error)
+                                   : data_dir_read_path(env, path, &text, error);
 
     if (err == ERR_NOT_FOUND && options->is_api && strchr(path, ':') != NULL) {
         error_prefix(error, "expected one file, not a list (merge the files with \"kubectl config "

@@ -11,6 +11,7 @@
 #define SERVER_REMOTE_CLIENT_CONFIG_H
 
 #include "base/arena.h"
+#include "base/buffer.h"
 #include "base/doc.h"
 #include "base/env.h"
 
@@ -33,9 +34,20 @@ struct client_config {
     struct doc exec_config;   /* The cluster's extension for that plugin, or null. */
 };
 
+/* Takes the place of the file system, to learn which files a loader opens. The loaded
+ * configuration then lacks their contents. */
+struct client_config_visitor {
+    /* A file that can name others. Append its text, or fail to stop the loader. */
+    enum err (*read)(void *data, const char *path, struct buffer *out, struct error *error);
+    /* A certificate, key or token. */
+    void (*note)(void *data, const char *path);
+    void *data;
+};
+
 struct client_config_options {
     const char *context; /* NULL: the current one. */
     bool is_api;         /* For an API server: also accept `exec` and `tls-server-name`. */
+    const struct client_config_visitor *visitor; /* May be NULL. */
 };
 
 /*
@@ -54,7 +66,11 @@ MUST_USE enum err client_config_load(struct env *env, const char *path,
 
 /* Like client_config_load(), but only for one `user` entry of the kubeconfig at `path`. */
 MUST_USE enum err client_config_load_user(struct env *env, const char *path, const struct doc *user,
-    struct arena *arena, struct client_config *out_config, struct error *error);
+    const struct client_config_visitor *visitor, struct arena *arena,
+    struct client_config *out_config, struct error *error);
+
+/* Whether both have the same server and credentials. Only the fields of a webhook count. */
+bool client_config_is_same(const struct client_config *one, const struct client_config *other);
 
 /* The directory of `path` with its last slash; empty for the working directory. */
 struct bytes client_config_dir(const char *path);

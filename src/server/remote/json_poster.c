@@ -4,7 +4,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/try.h"
-#include "server/remote/client_config.h"
+#include "server/config/reloaded_file.h"
 
 enum { ARENA_MAX = 64 << 20, CONNECT_SECONDS = 10 };
 
@@ -84,32 +84,53 @@ static bool configure(
            set(curl, CURLOPT_HTTPHEADER, poster->headers) == CURLE_OK;
 }
 
-static enum err load(struct json_poster *poster, struct error *error)
+static enum err read_config(struct json_poster *poster, struct error *error)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
     struct client_config config = {.server = bytes_of_string(poster->path)};
     bool is_url = text_begins(config.server, "http://") || text_begins(config.server, "https://");
+    struct error cause = {0};
     enum err err = is_url ? ERR_OK
                           : client_config_load(poster->env, poster->path,
-                                &(struct client_config_options){0}, &arena, &config, error);
+                                &(struct client_config_options){0}, &arena, &config, &cause);
 
-    json_poster_disconnect(poster);
-    TRY(err);
-    poster->loaded_ms = env_now_ms(poster->env);
-    poster->curl = poster->lib.curl_easy_init();
-    if (poster->curl == NULL || !configure(poster, &config, &arena)) {
+    poster->read_ms = env_now_ms(poster->env);
+    if (poster->config.server.size > 0 && reloaded_file_keeps_old(err, &cause, &poster->is_stale)) {
+        return ERR_OK;
+    }
+    if (err != ERR_OK) {
         json_poster_disconnect(poster);
-        return error_set(error, ERR_UNSUPPORTED, "%s: libcurl rejected an option", poster->path);
+        return error_set(error, err, "%s", cause.text);
+    }
+    if (!client_config_is_same(&config, &poster->config)) {
+        json_poster_disconnect(poster);
+        arena_deinit(&poster->arena);
+        poster->config = config;
+        poster->arena = arena;
+        arena = (struct arena){0};
     }
     return ERR_OK;
 }
 
 enum err json_poster_refresh(struct json_poster *poster, struct error *error)
 {
-    return poster->curl == NULL ||
-                   env_now_ms(poster->env) - poster->loaded_ms >= JSON_POSTER_RELOAD_MS
-               ? load(poster, error)
-               : ERR_OK;
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    const uint64_t now_ms = env_now_ms(poster->env);
+
+    if (poster->curl == NULL || now_ms - poster->read_ms >= JSON_POSTER_RELOAD_MS) {
+        TRY(read_config(poster, error));
+    }
+    if (poster->curl != NULL && now_ms - poster->loaded_ms < JSON_POSTER_RECONNECT_MS) {
+        return ERR_OK;
+    }
+    json_poster_disconnect(poster);
+    poster->loaded_ms = now_ms;
+    poster->curl = poster->lib.curl_easy_init();
+    if (poster->curl == NULL || !configure(poster, &poster->config, &arena)) {
+        json_poster_disconnect(poster);
+        return error_set(error, ERR_UNSUPPORTED, "%s: libcurl rejected an option", poster->path);
+    }
+    return ERR_OK;
 }
 
 enum err json_poster_post(struct json_poster *poster, struct json_post *post, struct error *error)
@@ -146,7 +167,7 @@ enum err json_poster_init(struct json_poster *poster, struct env *env, const cha
     *poster = (struct json_poster){.path = path, .timeout_s = timeout_s};
     TRY(libcurl_load(&poster->lib, error));
     poster->env = env;
-    err = load(poster, error);
+    err = json_poster_refresh(poster, error);
     if (err != ERR_OK) {
         json_poster_deinit(poster);
     }
@@ -157,6 +178,7 @@ void json_poster_deinit(struct json_poster *poster)
 {
     if (poster->env != NULL) {
         json_poster_disconnect(poster);
+        arena_deinit(&poster->arena);
         poster->lib.curl_global_cleanup();
         poster->env = NULL;
     }

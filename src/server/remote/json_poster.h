@@ -3,7 +3,8 @@
  * Posts JSON to the URL of a kubeconfig (client_config.h), over a connection that it keeps open.
  *
  * The kubeconfig and its files are read again every JSON_POSTER_RELOAD_MS and after
- * json_poster_disconnect(), so credentials can be replaced without a restart.
+ * json_poster_disconnect(), so credentials can be replaced without a restart. While one of the
+ * files cannot be read, the last configuration stays in use.
  *
  * Owner    the caller's storage, which must not move; init/deinit.
  * Thread   one at a time; json_poster_post() blocks.
@@ -16,8 +17,10 @@
 #include "base/buffer.h"
 #include "base/env.h"
 #include "base/libcurl.h"
+#include "server/remote/client_config.h"
 
-#define JSON_POSTER_RELOAD_MS 60000
+#define JSON_POSTER_RELOAD_MS 2000
+#define JSON_POSTER_RECONNECT_MS 60000
 
 struct json_poster {
     struct env *env; /* NULL: not initialized. */
@@ -27,7 +30,11 @@ struct json_poster {
     CURL *curl; /* NULL: the kubeconfig has to be read. */
     CURLSH *connections;
     struct curl_slist *headers;
-    uint64_t loaded_ms;
+    struct client_config config; /* The last one that could be read. */
+    struct arena arena;          /* Owns `config`. */
+    bool is_stale;               /* The last attempt to read it failed. */
+    uint64_t read_ms;            /* When that attempt was made. */
+    uint64_t loaded_ms;          /* When `curl` was created. */
     char why[CURL_ERROR_SIZE];
 };
 
@@ -50,7 +57,7 @@ void json_poster_deinit(struct json_poster *poster);
 
 void json_poster_disconnect(struct json_poster *poster);
 
-/* Read the kubeconfig again if that is due. Fails like client_config_load(). */
+/* Read the kubeconfig again if that is due. Fails if a file is invalid. */
 MUST_USE enum err json_poster_refresh(struct json_poster *poster, struct error *error);
 
 /* Call only after a successful json_poster_refresh(). Any HTTP status gives ERR_OK; a transport

@@ -29,8 +29,8 @@ static void begin(const char *script)
     (void)snprintf(top, sizeof top, "/tmp/reckon-files-XXXXXX");
     assert_non_null(mkdtemp(top));
     assert_int_equal(chdir(top), 0);
-    sh("chmod 755 .; umask 077; mkdir -p etc lib/server/pki lib/agent; "
-       "touch etc/server.yaml lib/server/archive secret");
+    sh("chmod 755 .; umask 077; mkdir -p reckon lib/server/pki lib/agent; "
+       "ln -s reckon etc; touch etc/server.yaml lib/server/archive secret");
     sh(script);
 }
 
@@ -56,7 +56,7 @@ static const char *transfer(const char *name, const char *path, struct server_fi
         ERR_OK);
     files = (struct server_files){.env = env,
         .user = {.uid = 60742, .gid = 60742},
-        .config = (const char *)text_format(&arena, "%s/etc/server.yaml", top).base,
+        .config = (const char *)text_format(&arena, "%s/reckon/server.yaml", top).base,
         .server = &server,
         .agent = &agent,
         .options = options};
@@ -116,7 +116,7 @@ TEST(directories_with_other_files_are_refused)
     expect_refusal(give("data", "logs/server"), "lies in a directory of");
     sh("chown 60742 lib");
     expect_refusal(give("witness", "logs/witness"), "is the agent's");
-    sh("chown 60742 etc");
+    sh("chown 60742 reckon");
     expect_refusal(give("witness", "logs/witness"), "server.yaml lies in");
     end();
 }
@@ -136,33 +136,181 @@ TEST(a_backup_that_other_servers_may_share_moves_only_on_request)
     end();
 }
 
+/* -- Inputs ------------------------------------------------------------------------------------ */
+
+#define KUBECONFIG(user)                                                                           \
+    "echo '{clusters: [{cluster: {server: \"http://a\"}}], users: [{user: {" user "}}]}'"
+#define NAMES_SECRET KUBECONFIG("tokenFile: ../secret")
+
+static const char *watch(const char *name, const char *path)
+{
+    return transfer(name, path, (struct server_files_options){.is_running = true});
+}
+
+static void expect_secret_kept(void)
+{
+    sh("[ $(stat -c %a:%g secret) = 600:0 ]");
+}
+
+TEST(every_path_of_the_server_declares_its_use)
+{
+    const struct subcommand *server = arguments_subcommand(SUBCOMMAND_server);
+
+    for (int i = 0; i < FLAG_COUNT; i++) {
+        const struct arguments_flag flag = arguments_flag(server, i);
+        const struct bytes shown =
+            bytes_of_string(flag.placeholder != NULL ? flag.placeholder : "");
+        const bool is_path = text_begins(shown, "FILE") || text_begins(shown, "DIR");
+
+        if (is_path != (flag.path_use != PATH_USE_NONE) ||
+            (server->has[i] && flag.path_use == PATH_USE_OTHER) ||
+            (server->has[i] && strstr(flag.help, "kubeconfig") != NULL && is_path &&
+                flag.path_use != PATH_USE_KUBECONFIG)) {
+            fail_msg("--%s needs the right PATH() in flag.def", flag.name);
+        }
+    }
+}
+
 TEST(inputs_and_the_files_that_they_name_become_readable)
 {
-    begin("umask 077; cd etc; echo 'plugins: [{path: plugin}]' >admission; "
-          "echo 'kubeConfigFile: users' >plugin; echo 'users: [{user: {client-key: key}}]' >users; "
-          "mkdir pki; touch key pki/ca.key pki/etcd.key");
+    begin(
+        "umask 077; cd etc; mkdir pki tls; touch tls/key crt token unused pki/ca.key pki/etcd.key; "
+        "echo '{kind: AdmissionConfiguration, plugins: [{name: MutatingAdmissionWebhook, "
+        "path: plugin}]}' >admission; echo 'kubeConfigFile: users' >plugin; "
+        "ln -s tls/key key; chmod 660 token");
+    sh("umask 077; " KUBECONFIG("client-key: key, client-certificate: crt") " >etc/users");
+    sh("umask 077; " KUBECONFIG("tokenFile: token") " >etc/alerts");
     assert_string_equal(give("admission-control-config-file", "etc/admission"), "");
+    assert_string_equal(give("incident-webhook", "etc/alerts"), "");
     assert_string_equal(give("pki-dir", "etc/pki"), "");
     sh("cd etc; [ \"$(find * -gid 60742 -uid 0 -perm -040 ! -perm /020 | sort | xargs)\" = "
-       "'admission key pki pki/ca.key plugin server.yaml users' ]");
+       "'admission alerts crt pki pki/ca.key plugin server.yaml tls/key token users' ]");
+    sh("[ $(stat -c %a etc/tls) = 710 ] && install -m 600 secret etc/token");
+    assert_string_equal(watch("incident-webhook", "etc/alerts"), "");
+    sh("[ $(stat -c %a:%g etc/token) = 640:60742 ]");
+    assert_string_equal(transfer("incident-webhook", "etc/alerts",
+                            (struct server_files_options){.is_return = true}),
+        "");
+    sh("[ $(stat -c %a:%g etc/token) = 600:0 ]");
     end();
 }
 
-TEST(only_root_chooses_the_inputs)
+TEST(a_running_server_gets_no_directory_to_write_in)
 {
-    begin("chown 60742 lib/server; ln -s ../../secret lib/server/link; "
-          "ln -s ../lib/server/link etc/link; mkdir etc/manifests; "
-          "install -m 600 secret etc/manifests/key; "
-          "ln -s ../../secret etc/manifests/a.yaml; echo 'tokenFile: ../secret' >etc/webhook; "
-          "chmod 644 etc/webhook; chown 1 etc/webhook; install -m 640 -g 1 secret etc/shared");
-    assert_string_equal(give("token-auth-file", "etc/link"), "");
-    assert_string_equal(give("manifests", "etc/manifests"), "");
-    assert_string_equal(give("audit-webhook-config-file", "etc/webhook"), "");
-    sh("[ $(stat -c %g secret)$(stat -c %g etc/manifests/key) = 00 ] && touch lib/agent/key && "
-       "chmod 711 lib");
+    begin("true");
+    assert_string_equal(watch("data", "lib/server"), "");
+    sh("[ -z \"$(find . -uid 60742)\" ]");
+    end();
+}
+
+TEST(a_path_that_the_server_can_change_is_not_followed)
+{
+    static const char *const traps[] = {"chown 60742 dir", "chmod 757 dir", "chmod 1777 dir",
+        "chgrp 60742 dir; chmod 770 dir", "chown -h 60742 dir/link",
+        "rm dir/link; ln secret dir/link; chmod 1777 dir",
+        "chmod 777 dir; mkdir -m 755 dir/sub; mv dir/link dir/old; ln -s sub/../old dir/link"};
+
+    for (size_t i = 0; i < sizeof traps / sizeof traps[0]; i++) {
+        begin("mkdir -m 755 dir; ln -s ../secret dir/link; ln -s ../dir/link etc/link");
+        sh(traps[i]);
+        (void)give("token-auth-file", "etc/link");
+        expect_refusal(watch("token-auth-file", "etc/link"), "can change where that path leads");
+        expect_secret_kept();
+        end();
+    }
+}
+
+TEST(a_path_that_another_user_can_change_gives_no_access)
+{
+    begin("mkdir -m 755 dir; ln -s ../secret dir/link; chown 1 dir");
+    expect_refusal(give("token-auth-file", "dir/link"), "can change one of its directories");
+    sh("chown 0:1 dir; chmod 775 dir");
+    expect_refusal(give("token-auth-file", "dir/link"), "can change one of its directories");
+    expect_secret_kept();
+    sh("chmod 644 secret");
+    assert_string_equal(watch("token-auth-file", "dir/link"), "");
+    end();
+}
+
+TEST(a_file_that_others_can_write_names_no_further_files)
+{
+    static const struct {
+        const char *trap, *refusal;
+    } cases[] = {{"chown 60742 dir/hook; chmod 444 dir/hook", "no access to the files named there"},
+        {"chmod 646 dir/hook", "no access to the files named there"},
+        {"chgrp 60742 dir/hook; chmod 664 dir/hook", "no access to the files named there"},
+        {"chown 60742 dir", "no access to the files named there"},
+        {"chown 1 dir/hook", "the file that names it"},
+        {"chgrp 1 dir/hook; chmod 664 dir/hook", "the file that names it"},
+        {"chown 1 dir", "the file that names it"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        begin("umask 022; mkdir dir; " NAMES_SECRET " >dir/hook; "
+              "echo '{kind: AdmissionConfiguration, plugins: [{name: MutatingAdmissionWebhook, "
+              "configuration: {kubeConfigFile: ../dir/hook}}]}' >etc/admission");
+        sh(cases[i].trap);
+        (void)give("audit-webhook-config-file", "dir/hook");
+        expect_refusal(watch("audit-webhook-config-file", "dir/hook"), cases[i].refusal);
+        expect_refusal(watch("admission-control-config-file", "etc/admission"), cases[i].refusal);
+        expect_secret_kept();
+        end();
+    }
+}
+
+TEST(settings_that_the_server_can_write_give_nothing)
+{
+    begin("chown 60742 etc/server.yaml");
+    expect_refusal(give("token-auth-file", "secret"), "let only root write to it");
+    sh("chown 0 etc/server.yaml; chmod 777 reckon");
+    expect_refusal(give("token-auth-file", "secret"), "server.yaml lies in");
+    expect_secret_kept();
+    end();
+}
+
+TEST(only_the_declared_type_of_file_is_given)
+{
+    begin("umask 077; mkdir etc/dir etc/manifests; mkfifo etc/fifo; ln -s loop etc/loop; "
+          "touch etc/manifests/key etc/manifests/b.yaml; ln -s ../../secret "
+          "etc/manifests/a.yaml; " NAMES_SECRET " >etc/plain");
+    expect_refusal(watch("token-auth-file", "etc/dir"), "is not a regular file");
+    expect_refusal(watch("audit-webhook-config-file", "etc/fifo"), "is not a regular file");
+    expect_refusal(watch("manifests", "secret"), "is not a directory");
+    expect_refusal(watch("token-auth-file", "etc/loop"), "symbolic links");
+    expect_refusal(watch("token-auth-file", "etc/missing"), "put the file back");
+    assert_string_equal(give("token-auth-file", "etc/missing"), "");
+    assert_string_equal(watch("token-auth-file", "etc/plain"), "");
+    assert_string_equal(watch("manifests", "etc/manifests"), "");
+    sh("cd etc; [ \"$(find * -gid 60742 | sort | xargs)\" = "
+       "'manifests manifests/b.yaml plain server.yaml' ]");
+    expect_secret_kept();
+    end();
+}
+
+TEST(files_and_directories_of_others_are_refused)
+{
+    begin("install -m 640 -g 1 secret etc/shared; install -m 600 -o 1 secret etc/foreign; "
+          "touch lib/agent/key; chmod 711 lib");
     expect_refusal(give("token-auth-file", "etc/shared"), "another user or group");
+    expect_refusal(give("token-auth-file", "etc/foreign"), "another user or group");
     expect_refusal(give("token-auth-file", "lib/agent/key"), "cannot enter");
-    sh("chgrp 1 etc");
-    expect_refusal(give("token-auth-file", "etc/link"), "cannot enter");
+    sh("chgrp 1 reckon");
+    expect_refusal(give("token-auth-file", "secret"), "cannot enter");
+    end();
+}
+
+TEST(variables_count_only_in_the_servers_environment)
+{
+    char path[64];
+
+    begin("true");
+    (void)snprintf(path, sizeof path, "%s/secret", top);
+    assert_int_equal(setenv("SSL_CERT_FILE", path, 1), 0);
+    assert_string_equal(give("data", "lib/server"), "");
+    expect_secret_kept();
+    assert_string_equal(transfer("data", "lib/server",
+                            (struct server_files_options){.has_servers_environment = true}),
+        "");
+    assert_int_equal(unsetenv("SSL_CERT_FILE"), 0);
+    sh("[ $(stat -c %a:%g secret) = 640:60742 ]");
     end();
 }

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/remote/json_poster.h"
 
+#include <unistd.h>
+
+#include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "base/text.h"
 #include "support/audit_rig.h"
 #include "unit/unit.h"
 
@@ -37,4 +41,26 @@ TEST_WITH(the_kubeconfig_is_read_at_first_and_after_a_disconnect, setup, teardow
     json_poster_disconnect(&poster);
     assert_int_equal(json_poster_refresh(&poster, &error), ERR_INVALID);
     assert_non_null(strstr(error.text, "expected a kubeconfig"));
+}
+
+TEST_WITH(the_last_credentials_stay_while_a_file_cannot_be_read, setup, teardown)
+{
+    AUTO(json_poster_deinit) struct json_poster poster = {0};
+    struct error error = {0};
+    char token[PATH_MAX];
+    const char *path;
+
+    (void)snprintf(token, sizeof token, "%s", audit_rig_write(&rig, "token", "first"));
+    path = audit_rig_write(&rig, "config",
+        "{clusters: [{cluster: {server: 'http://127.0.0.1'}}], users: [{user: {tokenFile: "
+        "token}}]}");
+    assert_int_equal(json_poster_init(&poster, env, path, 1, &error), ERR_OK);
+    assert_int_equal(unlink(token), 0);
+    json_poster_disconnect(&poster);
+    assert_int_equal(json_poster_refresh(&poster, &error), ERR_OK);
+    assert_true(text_is(poster.config.token.data, "first"));
+    assert_int_equal(folder_write(token, bytes_of_string("second"), 0600, false, NULL), ERR_OK);
+    poster.read_ms -= JSON_POSTER_RELOAD_MS;
+    assert_int_equal(json_poster_refresh(&poster, &error), ERR_OK);
+    assert_true(text_is(poster.config.token.data, "second"));
 }

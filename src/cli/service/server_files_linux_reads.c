@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The files that the server reads. They stay root's, and the server's group may read them. The
+ * server's own loaders tell which files a setting leads to.
+ */
+#include "cli/service/server_files_linux_impl.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "agent/images/folder_linux.h"
+#include "base/auto.h"
+#include "base/check.h"
+#include "base/try.h"
+#include "server/adopt/adopted_keys.h"
+#include "server/config/manifest_dir.h"
+#include "server/config/manifest_file.h"
+#include "server/data_dir.h"
+#include "server/remote/admission_config.h"
+
+#define CANNOT_READ "the user " SERVER_USER " cannot read %.180s, "
+
+enum { ARENA_MAX = 64 << 20 };
+
+/* The work on one setting. */
+struct reader {
+    const struct server_files *files;
+    bool is_roots;       /* Only root can change the files that have named others so far. */
+    bool is_optional;    /* Its files may be missing. */
+    struct error *error; /* The first failure. */
+};
+
+static void keep_first(const struct reader *reader, const struct error *error)
+{
+    if (reader->error->code == ERR_OK) {
+        *reader->error = *error;
+    }
+}
+
+/* -- One file ---------------------------------------------------------------------------------- */
+
+static enum err set_group(const struct reader *reader, const struct found_file *found,
+    const char *path, struct error *error)
+{
+    const struct server_files *files = reader->files;
+    const bool is_return = files->options.is_return;
+    const mode_t granted = is_return ? 0 : S_IRGRP | (S_ISDIR(found->status.st_mode) ? S_IXGRP : 0);
+    const mode_t mode = (found->status.st_mode & ACCESSPERMS & ~(mode_t)S_IRWXG) | granted;
+    char name[FOUND_FILE_NAME_SIZE];
+
+    found_file_name(found, name);
+    if (server_files_announce(files, path,
+            is_return ? "its group becomes root" : "the group " SERVER_USER " may read it") &&
+        server_files_set_group(name, is_return ? 0 : files->user.gid, mode, NULL) != ERR_OK) {
+        return folder_fail(error, "let the group " SERVER_USER " read", path);
+    }
+    return ERR_OK;
+}
+
+static enum err grant(const struct reader *reader, const struct found_file *found, const char *path,
+    struct error *error)
+{
+    const struct stat *status = &found->status;
+    const bool is_roots_choice = reader->is_roots && found->path_writer == FILE_WRITER_ROOT;
+    struct server_files parents = *reader->files;
+    char name[FOUND_FILE_NAME_SIZE];
+
+    if (!is_roots_choice) {
+        parents.options.is_dry_run = true;
+        parents.options.report = NULL;
+    }
+    TRY(server_files_open_parents(&parents, path, error));
+    if (parents.options.is_return) {
+        return status->st_uid == 0 && status->st_gid == parents.user.gid
+                   ? set_group(reader, found, path, error)
+                   : ERR_OK;
+    }
+    found_file_name(found, name);
+    if (env_posix_user_can(name, S_ISDIR(status->st_mode) ? R_OK | X_OK : R_OK)) {
+        return ERR_OK;
+    }
+    if (status->st_uid != 0 || (status->st_gid != 0 && status->st_gid != parents.user.gid)) {
+        return error_set(error, ERR_FORBIDDEN,
+            CANNOT_READ "which belongs to another user or group: chown it to root:root, or let the "
+                        "group " SERVER_USER " read it",
+            path);
+    }
+    if (!is_roots_choice) {
+        return error_set(error, ERR_FORBIDDEN,
+            CANNOT_READ "and a user other than root can change %s: prevent that, or let the "
+                        "group " SERVER_USER " read it",
+            path, reader->is_roots ? "one of its directories" : "the file that names it");
+    }
+    return set_group(reader, found, path, error);
+}
+
+/* Before a start, the server itself reports what is missing, and the files in its own directories
+ * are yet to change their owner. */
+static enum err explain(const struct reader *reader, const struct found_file *found,
+    const char *path, int failure, struct error *error)
+{
+    const struct server_files_options *options = &reader->files->options;
+
+    if (options->is_return || env_posix_user_can(path, R_OK)) {
+        return ERR_OK;
+    }
+    if (failure == EPERM && found->path_writer == FILE_WRITER_SERVER &&
+        (options->is_running || !env_posix_user_controls(path))) {
+        return error_set(error, ERR_FORBIDDEN,
+            CANNOT_READ "and can change where that path leads: keep the file in /etc/reckon", path);
+    }
+    return options->is_running && !reader->is_optional
+               ? error_set(error, ERR_NOT_FOUND, "cannot open %.200s: %s: put the file back", path,
+                     strerrordesc_np(failure))
+               : ERR_OK;
+}
+
+/* `type` is S_IFREG or S_IFDIR. Returns whether `found` is open, and of that type. */
+static bool share(
+    const struct reader *reader, const char *path, mode_t type, struct found_file *found)
+{
+    const int failure = found_file_open(found, reader->files, path);
+    const bool is_found = failure == 0 && (found->status.st_mode & S_IFMT) == type;
+    struct error error = {0};
+
+    if (is_found) {
+        (void)!grant(reader, found, path, &error);
+    } else if (failure != 0) {
+        (void)!explain(reader, found, path, failure, &error);
+    } else if (reader->files->options.is_running) {
+        (void)error_set(&error, ERR_INVALID, "%.200s is not a %s: replace it by one", path,
+            type == S_IFDIR ? "directory" : "regular file");
+    }
+    keep_first(reader, &error);
+    return is_found;
+}
+
+static void share_file(void *data, const char *path)
+{
+    AUTO(found_file_close) struct found_file found = {.fd = -1};
+
+    (void)share(data, path, S_IFREG, &found);
+}
+
+/* -- Directories ------------------------------------------------------------------------------- */
+
+/* Returns whether only root decides what is in the directory. */
+static bool share_dir(const struct reader *reader, const char *path)
+{
+    AUTO(found_file_close) struct found_file found = {.fd = -1};
+
+    return share(reader, path, S_IFDIR, &found) && found.path_writer == FILE_WRITER_ROOT &&
+           found_file_writer(&found, reader->files) == FILE_WRITER_ROOT;
+}
+
+struct manifests {
+    struct reader *reader;
+    const char *path;
+    unsigned depth; /* Levels of subdirectories that may still be entered. */
+};
+
+static void share_manifests(struct manifests *dir);
+
+/* A link may have come with the manifests, and name any file. */
+static void on_name_listed(void *data, const char *name)
+{
+    const struct manifests *parent = data;
+    char path[FOLDER_PATH_MAX];
+    struct stat status;
+
+    if (folder_path(path, NULL, "%s/%s", parent->path, name) != ERR_OK ||
+        lstat(path, &status) != 0) {
+        return;
+    }
+    if (S_ISDIR(status.st_mode)) {
+        share_manifests(&(struct manifests){parent->reader, path, parent->depth - 1});
+    } else if (S_ISREG(status.st_mode) && manifest_file_is_named(name) &&
+               !(parent->reader->files->options.is_running && env_posix_user_can(path, R_OK))) {
+        share_file(parent->reader, path);
+    }
+}
+
+static void share_manifests(struct manifests *dir)
+{
+    struct error error = {0};
+
+    if (share_dir(dir->reader, dir->path) && dir->depth > 0 &&
+        folder_list(dir->path, on_name_listed, dir, &error) != ERR_OK) {
+        keep_first(dir->reader, &error);
+    }
+}
+
+/* kubeadm's directory also has keys that the server does not need. */
+static void share_keys(struct reader *reader, const char *dir)
+{
+    char path[FOLDER_PATH_MAX];
+
+    if (!share_dir(reader, dir)) {
+        return;
+    }
+    for (const char *const *name = adopted_keys_file_names; *name != NULL; name++) {
+        if (folder_path(path, NULL, "%s/%s", dir, *name) == ERR_OK) {
+            share_file(reader, path);
+        }
+    }
+}
+
+/* -- Files that name other files --------------------------------------------------------------- */
+
+/* Root does not parse what the server can write. The text comes from the file that was checked. */
+static enum err read_config(void *data, const char *path, struct buffer *out, struct error *error)
+{
+    AUTO(found_file_close) struct found_file found = {.fd = -1};
+    struct reader *reader = data;
+    const bool is_found = share(reader, path, S_IFREG, &found);
+    const enum file_writer writer =
+        is_found ? found_file_writer(&found, reader->files) : found.path_writer;
+    char name[FOUND_FILE_NAME_SIZE];
+
+    if (writer == FILE_WRITER_SERVER) {
+        return error_set(error, ERR_FORBIDDEN,
+            "the user " SERVER_USER " can change %.150s, so it gets no access to the files named "
+            "there: keep it in /etc/reckon, and let only root write to it",
+            path);
+    }
+    if (!is_found) {
+        return error_set(error, ERR_NOT_FOUND, "cannot open %.200s", path);
+    }
+    reader->is_roots &= writer == FILE_WRITER_ROOT && found.path_writer == FILE_WRITER_ROOT;
+    found_file_name(&found, name);
+    return data_dir_read_path(reader->files->env, name, out, error);
+}
+
+static void share_config(struct reader *reader, enum path_use use, const char *path)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    const struct server_files *files = reader->files;
+    const struct client_config_visitor visitor = {read_config, share_file, reader};
+    const struct admission_config_file file = {
+        path, arguments_list(&files->server->admission_control_config_mounts), &visitor};
+    struct webhook_credentials credentials;
+    struct cluster_settings settings = {0};
+    struct client_config config;
+    struct error error = {0};
+    enum err err =
+        use == PATH_USE_ADMISSION
+            ? admission_config_load(files->env, file, &arena, &credentials, &settings, &error)
+            : client_config_load(files->env, path,
+                  &(struct client_config_options){.visitor = &visitor}, &arena, &config, &error);
+
+    /* At a start, the server itself reports an invalid file. */
+    if (err != ERR_OK && files->options.is_running) {
+        keep_first(reader, &error);
+    }
+}
+
+enum err server_files_transfer_input(
+    const struct server_files *files, enum path_use use, const char *path, struct error *error)
+{
+    struct reader reader = {.files = files,
+        .is_roots = true,
+        .is_optional = use == PATH_USE_MANIFESTS || use == PATH_USE_PKI_DIR,
+        .error = error};
+
+    if (use == PATH_USE_MANIFESTS) {
+        share_manifests(&(struct manifests){&reader, path, MANIFEST_DIR_DEPTH_MAX});
+    } else if (use == PATH_USE_PKI_DIR) {
+        share_keys(&reader, path);
+    } else if (use == PATH_USE_KUBECONFIG || use == PATH_USE_ADMISSION) {
+        share_config(&reader, use, path);
+    } else {
+        CHECK(use == PATH_USE_INPUT);
+        share_file(&reader, path);
+    }
+    return error->code;
+}
