@@ -86,6 +86,7 @@ static const char *make_info(struct tree *tree, const struct client_config *conf
     if (config->authority.data.size > 0) {
         tree_set(tree, &cluster, "certificate-authority-data", doc_binary(config->authority.data));
     }
+    tree_set_some(tree, &cluster, "proxy-url", config->proxy);
     tree_set(tree, &cluster, "config", config->exec_config);
     if (GET_BOOL(&config->exec, ExecConfig.provideClusterInfo)) {
         tree_set(tree, &spec, "cluster", cluster);

@@ -67,6 +67,22 @@ TEST_WITH(a_url_may_have_a_path_and_without_tls_gets_no_token, setup, teardown)
 
 #define EXEC(rest) "{exec: {apiVersion: client.authentication.k8s.io/v1beta1, " rest "}}"
 
+/* The plugin has a credential only if it is told the proxy, as client-go does. */
+TEST_WITH(a_plugin_learns_the_proxy, setup, teardown)
+{
+    AUTO(remote_destroy) struct remote *remote = NULL;
+
+    assert_int_equal(
+        open_remote("https://127.0.0.1', proxy-url: 'http://127.0.0.2",
+            EXEC(
+                "provideClusterInfo: true, command: sh, args: [-c, 'echo \"$KUBERNETES_EXEC_INFO\" "
+                "| grep -q proxy-url...http://127.0.0.2 && echo \"$0\"', "
+                "'{\"kind\":\"ExecCredential\",\"status\":{\"token\":\"a\"},"
+                "\"apiVersion\":\"client.authentication.k8s.io/v1beta1\"}']"),
+            &remote),
+        ERR_OK);
+}
+
 TEST_WITH(failures_name_their_cause, setup, teardown)
 {
     static const char *const cases[][2] = {{"{as: root}", "\"as\" is not supported"},
