@@ -298,14 +298,12 @@ static void use_file(struct registry *registry, CURLoption option, const struct 
 /* libcurl still reads the system's directory of CAs, which a redirection may need. */
 static void use_tls(struct registry *registry, const struct registry_tls *tls)
 {
-    typeof(curl_easy_setopt) *set = registry->lib.curl_easy_setopt;
-
     use_file(registry, CURLOPT_CAINFO_BLOB, &registry->tls->ca);
     use_file(registry, CURLOPT_SSLCERT_BLOB, &registry->tls->cert);
     use_file(registry, CURLOPT_SSLKEY_BLOB, &registry->tls->key);
     if (tls->skips_verification) {
-        (void)set(registry->curl, CURLOPT_SSL_VERIFYPEER, 0L);
-        (void)set(registry->curl, CURLOPT_SSL_VERIFYHOST, 0L);
+        (void)registry->lib.curl_easy_setopt(registry->curl, CURLOPT_SSL_VERIFYPEER, 0L);
+        (void)registry->lib.curl_easy_setopt(registry->curl, CURLOPT_SSL_VERIFYHOST, 0L);
     }
 }
 
@@ -339,6 +337,9 @@ static void prepare(struct registry *registry, const char *url, struct exchange 
         (void)set(curl, CURLOPT_BUFFERSIZE, (long)RECEIVE_SIZE);
     }
     libcurl_set_proxy(&registry->lib, curl, bytes_of_string(url));
+    if (registry->options->ca_bundle != NULL) {
+        (void)set(curl, CURLOPT_CAINFO, registry->options->ca_bundle);
+    }
     if (registry->options->endpoint != NULL) {
         use_tls(registry, &registry->options->endpoint->tls);
     }

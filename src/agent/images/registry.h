@@ -29,7 +29,8 @@ struct registry_options {
     const struct runtime_credential *credential; /* For this registry; NULL: none. */
     const char *const *plain_http; /* Registries beside loopback; NULL-ended; NULL: none. */
     const struct registry_endpoint *endpoint; /* Of the reference; NULL: no mirror, usual TLS. */
-    struct image_sources *sources;            /* For pull_image(); NULL: none. */
+    const char *ca_bundle; /* Replaces the system's file, but not its directory; may be NULL. */
+    struct image_sources *sources; /* For pull_image(); NULL: none. */
     /* Whether to give up, asked several times a second from any thread; NULL: never. */
     bool (*is_canceled)(void *data);
     /* Gets the registry's first Warning header. With NULL, it is traced. */

@@ -12,6 +12,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/env_task.h"
+#include "base/library.h"
 #include "base/try.h"
 
 enum { ARENA_MAX = 32 << 20 };
@@ -224,6 +225,15 @@ static void apply_settings(struct setup *setup)
         .endpoint = &setup->endpoint};
 }
 
+/* Like Go's crypto/x509 in containerd, ignore a file that is missing. libcurl, unlike curl, does
+ * not read this variable. */
+static const char *find_ca_bundle(void)
+{
+    const char *path = getenv("SSL_CERT_FILE");
+
+    return path != NULL && access(path, R_OK) == 0 ? path : NULL;
+}
+
 int registry_child_run(void)
 {
     /* Other threads use these until the process exits. */
@@ -241,6 +251,9 @@ int registry_child_run(void)
     /* This loads libcurl and the endpoint's TLS files, but opens no connection. */
     err = registry_create(&setup.endpoint.reference, &first->options, &first->registry, &error);
     confinement = registry_child_confinement(&setup.arena);
+    first->options.ca_bundle = find_ca_bundle();
+    /* libcurl 8.16.0 cancels its resolver's thread, for which glibc loads this library. */
+    (void)!library_load("libgcc_s.so.1", NULL, 0, NULL, NULL);
     image_child_confine(&confinement);
     if (image_child_report(CHILD_CHANNEL_FD, err, &error) != ERR_OK || err != ERR_OK) {
         return 1;

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/select.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -58,7 +59,8 @@ static bool uses_the_network(void)
            socket(AF_UNIX, SOCK_STREAM, 0) < 0 && socket(AF_NETLINK, SOCK_DGRAM, 0) < 0 &&
            socket(AF_INET, SOCK_STREAM, IPPROTO_MPTCP) < 0 && open(shown_file, O_RDONLY) >= 0 &&
            open(shown_file, O_WRONLY) < 0 && pthread_create(&thread, NULL, do_nothing, NULL) == 0 &&
-           pthread_join(thread, NULL) == 0 && if_nametoindex("lo") != 0;
+           pthread_join(thread, NULL) == 0 && if_nametoindex("lo") != 0 &&
+           select(0, NULL, NULL, NULL, &(struct timeval){0}) == 0;
 }
 
 TEST_WITH(a_network_process_has_tcp_udp_and_threads_and_nothing_else, set_up, tear_down)
