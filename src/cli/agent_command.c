@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "agent/dns/dns_holder_linux.h"
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/env_posix.h"
@@ -196,6 +197,9 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
         env_posix_run(running->env);
         agent_host_destroy(&running->host);
     } while (running->is_restart_due && !running->is_exit_due && running->error.code == ERR_OK);
+    if (running->pods != PODS_RUNNING) {
+        dns_holder_linux_stop(options->dir); /* Its socket would keep the disk busy. */
+    }
     return running->error.code;
 }
 
