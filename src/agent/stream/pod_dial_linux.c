@@ -13,6 +13,7 @@
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/try.h"
 
 /* A socket belongs to the namespace that it was made in, whoever uses it later. */
 static enum err make_socket(
@@ -106,4 +107,22 @@ enum err pod_dial_address(
     }
     memcpy(&v6.sin6_addr, target->ip.bytes, IP_V6_SIZE);
     return dial(netns, type, (const struct sockaddr *)&v6, sizeof v6, out_socket, error);
+}
+
+enum err pod_dial_listen(
+    const char *netns, struct pod_dial_target *target, int *out_socket, struct error *error)
+{
+    AUTO(folder_close) int fd = -1;
+    struct sockaddr_in6 at = {0}; /* An IPv4 address has its port at the same offset. */
+    socklen_t size = sizeof at;
+
+    TRY(make_socket(
+        netns, target->ip.size == IP_V4_SIZE ? AF_INET : AF_INET6, SOCK_STREAM, &fd, error));
+    if (listen(fd, SOMAXCONN) != 0 || getsockname(fd, (struct sockaddr *)&at, &size) != 0) {
+        return folder_fail(error, "listen in", netns);
+    }
+    target->port = ntohs(at.sin6_port);
+    *out_socket = fd;
+    fd = -1;
+    return ERR_OK;
 }

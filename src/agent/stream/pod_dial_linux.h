@@ -30,4 +30,8 @@ struct pod_dial_target {
 MUST_USE enum err pod_dial_address(
     const char *netns, const struct pod_dial_target *target, int *out_socket, struct error *error);
 
+/* Listen for TCP on a free port in that namespace, which becomes the port of `target`. */
+MUST_USE enum err pod_dial_listen(
+    const char *netns, struct pod_dial_target *target, int *out_socket, struct error *error);
+
 #endif

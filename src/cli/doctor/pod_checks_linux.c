@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/doctor/pod_checks_linux.h"
+#include "cli/doctor/pod_checks_linux_impl.h"
 
 #include <dirent.h>
 #include <limits.h>
@@ -21,6 +21,7 @@
 #include "base/try.h"
 #include "cli/node/node_api.h"
 #include "cli/node/node_settings.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "security/pki.h"
 #include "server/data_dir.h"
@@ -418,6 +419,37 @@ static enum err check_dns(
     return ERR_OK;
 }
 
+/* A NetworkPolicy never keeps a node from its own pods. A pod that is not ready is preferred. */
+static enum err check_probes(
+    struct checks *checks, struct doctor_finding *finding, struct error *error)
+{
+    struct pod_dial_target target = {0};
+    const struct doc *chosen = NULL;
+    char netns[FOLDER_PATH_MAX];
+
+    FOR_EACH (pod, GET_LIST(&checks->local_pods, ObjectList.items)) {
+        if (pod_checks_probe_port(pod) != 0 && !GET_BOOL(pod, Pod.spec.hostNetwork) &&
+            !HAS(pod, Pod.metadata.deletionTimestamp) &&
+            (chosen == NULL || !condition_is_true(pod, "Ready"))) {
+            chosen = pod;
+        }
+    }
+    if (chosen == NULL || !ip_read(GET_TEXT(chosen, Pod.status.podIP), &target.ip)) {
+        report(finding, DOCTOR_FINE,
+            "untested: this node runs no pod with its own network and a network probe");
+        return ERR_OK;
+    }
+    target.port = pod_checks_probe_port(chosen);
+    TRY(folder_path(netns, error, "%s/netns/%.*s", checks->dir,
+        TEXT_OF(GET_TEXT(chosen, Object.metadata.uid))));
+    if (!locate_namespace(netns)) {
+        return error_set(error, ERR_NOT_FOUND, "pod %.*s has no network namespace",
+            TEXT_OF(GET_TEXT(chosen, Object.metadata.name)));
+    }
+    return pod_checks_test_probes(
+        netns, GET_TEXT(chosen, Object.metadata.name), target, finding, error);
+}
+
 /* -- Entry points ------------------------------------------------------------------------------ */
 
 bool pod_checks_is_node(const char *dir)
@@ -430,40 +462,51 @@ bool pod_checks_is_node(const char *dir)
            !env_posix_user_controls(path) && folder_has(path);
 }
 
+struct check {
+    const char *name;
+    enum err (*run)(struct checks *checks, struct doctor_finding *finding, struct error *error);
+};
+
+static void run_check(
+    struct checks *checks, struct check check, doctor_finding_fn on_finding, void *data)
+{
+    struct doctor_finding finding = {.name = check.name};
+    struct error error = {0};
+
+    if (check.run(checks, &finding, &error) != ERR_OK) {
+        report(&finding, DOCTOR_WARNING, "untested: %s", error.text);
+    }
+    on_finding(data, &finding);
+}
+
 void pod_checks_run(const char *dir, doctor_finding_fn on_finding, void *data)
 {
-    static const struct {
-        const char *name;
-        enum err (*run)(struct checks *checks, struct doctor_finding *finding, struct error *error);
-    } all[] = {{"pod to pod", check_local}, {"pod to nodes", check_remote},
-        {"pod to svc", check_service}, {"pod to API", check_api}, {"pod DNS", check_dns}};
+    static const struct check from_pod[] = {{"pod to pod", check_local},
+        {"pod to nodes", check_remote}, {"pod to svc", check_service}, {"pod to API", check_api},
+        {"pod DNS", check_dns}};
     AUTO(checks_deinit) struct checks checks = {.dir = dir};
     struct doctor_finding finding = {.name = "pod network"};
     struct error error = {0};
-    enum err err;
+    enum err err = node_api_init(&checks.api, dir, &error);
 
-    err = node_api_init(&checks.api, dir, &error);
     if (err == ERR_OK) {
         err = find_source(&checks, &error);
     }
     if (err != ERR_OK) {
         report(&finding, DOCTOR_WARNING, "untested: cannot query the API as this node: %s",
             error.code != ERR_OK ? error.text : err_text(err));
-    } else if (checks.source == NULL) {
-        report(&finding, DOCTOR_FINE,
-            "untested: this node runs no pod with its own network in a namespace without "
-            "NetworkPolicies");
-    }
-    if (checks.source == NULL) {
         on_finding(data, &finding);
         return;
     }
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        finding = (struct doctor_finding){.name = all[i].name};
-        error = (struct error){0};
-        if (all[i].run(&checks, &finding, &error) != ERR_OK) {
-            report(&finding, DOCTOR_WARNING, "untested: %s", error.text);
-        }
+    run_check(&checks, (struct check){"probes", check_probes}, on_finding, data);
+    if (checks.source == NULL) {
+        report(&finding, DOCTOR_FINE,
+            "untested: this node runs no pod with its own network in a namespace without "
+            "NetworkPolicies");
         on_finding(data, &finding);
+        return;
+    }
+    for (size_t i = 0; i < sizeof from_pod / sizeof from_pod[0]; i++) {
+        run_check(&checks, from_pod[i], on_finding, data);
     }
 }
