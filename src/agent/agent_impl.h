@@ -20,6 +20,7 @@
 #define AGENT_AGENT_IMPL_H
 
 #include "agent/agent.h"
+#include "agent/confinement/child_health.h"
 #include "agent/devices/device_manager.h"
 #include "agent/dns/call_reporter.h"
 #include "agent/dns/cluster_dns.h"
@@ -58,6 +59,8 @@ struct agent {
     struct object_source *source;
     struct reclaim *reclaim;
     struct trash_purge trash;
+    struct child_health children;
+    uint64_t image_child_failures[CHILD_HEALTH_KINDS]; /* Those that were reported. */
     struct node *node;
     struct csi_node *csi_node;      /* NULL if driver registration is disabled. */
     struct device_manager *devices; /* NULL if device support is disabled. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/confinement/child_health.h"
 #include "agent/node_doc.h"
 #include "base/auto.h"
 #include "base/text.h"
@@ -29,8 +30,9 @@ struct node {
     char unready_text[TEXT_MAX];
     char runtime_fault[TEXT_MAX];
     char isolation[2 * TEXT_MAX];
-    bool knows_skipped;
+    bool knows_children;
     unsigned skipped; /* Confinement steps. */
+    char failed_children[CHILD_HEALTH_TEXT_SIZE];
     struct arena known_arena;
     struct doc known; /* The status that the API has. */
 };
@@ -118,7 +120,8 @@ static void on_status_due(void *data)
     AUTO(arena_deinit) struct arena arena = {0};
     const struct doc *before = node->known.type == DOC_OBJECT ? &node->known : NULL;
     struct node_doc_facts facts;
-    struct doc body = doc_object(), status, skipped;
+    struct doc body = doc_object(), status;
+    const struct node_doc_children children = {node->skipped, node->failed_children};
     char target[TARGET_MAX];
     struct tree tree;
 
@@ -141,9 +144,8 @@ static void on_status_due(void *data)
         node_doc_replace_addresses(&tree, &status);
     }
     (void)tell_volumes(node, &tree, &status);
-    skipped = node_doc_skipped(&tree, node->skipped);
-    tree_set(
-        &tree, &body, "metadata", node_doc_metadata(&tree, node->knows_skipped ? &skipped : NULL));
+    tree_set(&tree, &body, "metadata",
+        node_doc_metadata(&tree, node->knows_children ? &children : NULL));
     tree_set(&tree, &body, "status", status);
     snprintf(target, sizeof target, "/api/v1/nodes/%s/status", node->options.name);
     if (tree.err != ERR_OK || ask(node, "PATCH", target, API_CLIENT_STRATEGIC_PATCH, &body,
@@ -370,11 +372,13 @@ void node_set_isolated(struct node *node, const char *text)
     node_hurry(node);
 }
 
-void node_set_skipped_confinement(struct node *node, unsigned steps)
+void node_set_children(struct node *node, unsigned skipped_steps, const char *failed)
 {
-    if (!node->knows_skipped || steps != node->skipped) {
-        node->knows_skipped = true;
-        node->skipped = steps;
+    if (!node->knows_children || skipped_steps != node->skipped ||
+        strcmp(failed, node->failed_children) != 0) {
+        node->knows_children = true;
+        node->skipped = skipped_steps;
+        snprintf(node->failed_children, sizeof node->failed_children, "%s", failed);
         node_hurry(node);
     }
 }

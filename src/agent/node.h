@@ -64,9 +64,9 @@ void node_set_runtime_fault(struct node *node, const char *text);
 /* Why this node's pods reach no other node's; "": they do. Copied. */
 void node_set_isolated(struct node *node, const char *text);
 
-/* Publish the steps of enum confinement_step that children have skipped. Until the first call, the
- * Node keeps what an earlier agent has published. */
-void node_set_skipped_confinement(struct node *node, unsigned steps);
+/* Publish the steps of enum confinement_step that children have skipped, and the text of
+ * child_health_write(). Until the first call, the Node keeps the values of an earlier agent. */
+void node_set_children(struct node *node, unsigned skipped_steps, const char *failed);
 
 /* The pressure has changed: tell it at once. */
 void node_hurry(struct node *node);

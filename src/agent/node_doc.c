@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "agent/confinement/child_health.h"
 #include "agent/confinement/confinement_linux.h"
 #include "agent/huge_pages/huge_pages.h"
 #include "base/text.h"
@@ -19,21 +20,7 @@ static struct doc time_text(struct tree *tree, uint64_t wall_ms, bool is_micro)
     return tree_copy_text(tree, bytes_of(text, moment_write(&moment, is_micro, text)));
 }
 
-struct doc node_doc_metadata(struct tree *tree, const struct doc *skipped)
-{
-    struct doc metadata = doc_object();
-    struct doc annotations = doc_object();
-
-    tree_set(tree, &annotations, "volumes.kubernetes.io/controller-managed-attach-detach",
-        doc_text("true"));
-    if (skipped != NULL) {
-        tree_set(tree, &annotations, NODE_DOC_SKIPPED, *skipped);
-    }
-    tree_set(tree, &metadata, "annotations", annotations);
-    return metadata;
-}
-
-struct doc node_doc_skipped(struct tree *tree, unsigned steps)
+static struct doc skipped_steps(struct tree *tree, unsigned steps)
 {
     struct bytes list = text_format(tree->arena, "%s%s%s%s",
         steps & CONFINEMENT_ROOT ? ",root" : "", steps & CONFINEMENT_USER ? ",user" : "",
@@ -41,6 +28,22 @@ struct doc node_doc_skipped(struct tree *tree, unsigned steps)
         steps & CONFINEMENT_SECCOMP ? ",seccomp" : "");
 
     return list.size == 0 ? doc_null() : doc_string(bytes_of(list.base + 1, list.size - 1));
+}
+
+struct doc node_doc_metadata(struct tree *tree, const struct node_doc_children *children)
+{
+    struct doc metadata = doc_object();
+    struct doc annotations = doc_object();
+
+    tree_set(tree, &annotations, "volumes.kubernetes.io/controller-managed-attach-detach",
+        doc_text("true"));
+    if (children != NULL) {
+        tree_set(tree, &annotations, NODE_DOC_SKIPPED, skipped_steps(tree, children->skipped));
+        tree_set(tree, &annotations, CHILD_HEALTH_ANNOTATION,
+            children->failed[0] != '\0' ? doc_text(children->failed) : doc_null());
+    }
+    tree_set(tree, &metadata, "annotations", annotations);
+    return metadata;
 }
 
 struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts)

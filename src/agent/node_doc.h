@@ -40,12 +40,14 @@ struct node_doc_facts {
 /* A new Node, without status. */
 struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts);
 
-/* The metadata that the agent also sets on a Node that it did not create. `skipped` is from
- * node_doc_skipped(); NULL leaves that annotation as it is. */
-struct doc node_doc_metadata(struct tree *tree, const struct doc *skipped);
+struct node_doc_children {
+    unsigned skipped;   /* The bits of enum confinement_step. */
+    const char *failed; /* From child_health_write(). */
+};
 
-/* The value of NODE_DOC_SKIPPED for the bits of enum confinement_step, or null for none. */
-struct doc node_doc_skipped(struct tree *tree, unsigned steps);
+/* The metadata that the agent also sets on a Node that it did not create. With NULL, the
+ * annotations about its children stay as they are. */
+struct doc node_doc_metadata(struct tree *tree, const struct node_doc_children *children);
 
 /* Its status. `before` (NULL: none), what the API has, gives times of conditions that did not
  * change. */

@@ -23,6 +23,7 @@ foreach(form calm killed)
     e2e_test(transcript_${form} transcript ${form})
 endforeach()
 
+e2e_test(hung_children security/hung_children ${length})
 e2e_test(reactors reactor)
 e2e_test(command_line command_line)
 

@@ -78,7 +78,7 @@ static enum err on_message(void *data, uint8_t type, struct bytes content)
         supervisor->is_ready = true;
     }
     if (type < CHILD_LINK_FIRST_TYPE && supervisor->observer.on_alive != NULL) {
-        supervisor->observer.on_alive(supervisor->observer.data);
+        supervisor->observer.on_alive(supervisor->observer.data, supervisor->launcher->name);
     }
     return ERR_OK;
 }
@@ -149,6 +149,6 @@ void child_supervisor_warn(const struct child_supervisor *supervisor, const char
 {
     trace(TRACE_WARNING, "agent", "%s", text);
     if (supervisor->observer.on_failed != NULL) {
-        supervisor->observer.on_failed(supervisor->observer.data, text);
+        supervisor->observer.on_failed(supervisor->observer.data, supervisor->launcher->name, text);
     }
 }

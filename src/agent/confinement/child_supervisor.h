@@ -32,8 +32,8 @@ struct child_launcher {
 
 /* Who hears about all children. Either callback may be NULL. */
 struct child_observer {
-    void (*on_failed)(void *data, const char *text);
-    void (*on_alive)(void *data); /* A child is confined, or has sent a heartbeat. */
+    void (*on_failed)(void *data, const char *name, const char *text);
+    void (*on_alive)(void *data, const char *name); /* It is confined, or has sent a heartbeat. */
     void *data;
 };
 

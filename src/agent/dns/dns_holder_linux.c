@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/dns/dns_holder_linux.h"
+#include "agent/dns/dns_holder_linux_impl.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -28,10 +28,8 @@
 #define NEW_SOCKET_NAME "dns.sock.new"
 #define OBSOLETE_FILE "dns.json" /* Written by 0.8.0. */
 
-/* The holder's descriptors, numbered from FIRST_FD. AGENT and SERVICE are pidfds. */
-enum { UDP, TCP, CONTROL, AGENT, LIFELINE, SERVICE, FDS };
-enum { SOCKETS = 2, FIRST_FD = 3, QUEUE_SIZE = 4 << 20, REPLY_TIMEOUT_S = 2 };
-enum { EXIT_TIMEOUT_MS = 1000 };
+enum { SOCKETS = 2, QUEUE_SIZE = 4 << 20, REPLY_TIMEOUT_S = CHILD_SUPERVISOR_SILENCE_MS / 1000 };
+enum { SILENT_CHECKS_MAX = CHILD_SUPERVISOR_SILENCE_MS / CHILD_LINK_HEARTBEAT_MS };
 
 struct launcher {
     struct dns_launcher base;
@@ -42,6 +40,8 @@ struct launcher {
     int lifeline;
     struct child service, holder;
     bool is_held; /* `holder` is that of `service`. */
+    int ping;     /* A connection to `holder` that it has not answered yet, or -1. */
+    unsigned silent_checks;
 };
 
 union rights {
@@ -126,8 +126,9 @@ static struct sockaddr_un address_in(int dir, const char *name)
     return at;
 }
 
-/* Receive the sockets from the running holder. Returns the connection to it, or -1 if none runs. */
-static int take_over(int dir, int out_sockets[SOCKETS])
+/* Receive the sockets from the running holder. Returns the connection to it, or -1 if none runs.
+ * One that does not answer is killed. */
+static int take_over(const char *data_dir, int dir, int out_sockets[SOCKETS])
 {
     const struct sockaddr_un at = address_in(dir, SOCKET_NAME);
     int holder = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -141,14 +142,18 @@ static int take_over(int dir, int out_sockets[SOCKETS])
         return -1;
     }
     limit_wait(holder);
-    if (connect(holder, (const struct sockaddr *)&at, sizeof at) == 0 &&
-        recvmsg(holder, &message, MSG_CMSG_CLOEXEC) == 1 &&
+    errno = 0;
+    if (TEMP_FAILURE_RETRY(connect(holder, (const struct sockaddr *)&at, sizeof at)) == 0 &&
+        TEMP_FAILURE_RETRY(recvmsg(holder, &message, MSG_CMSG_CLOEXEC)) == 1 &&
         rights.header.cmsg_len == CMSG_LEN(SOCKETS * sizeof(int))) {
         memcpy(out_sockets, CMSG_DATA(&rights.header), SOCKETS * sizeof(int));
-    } else {
-        folder_close(&holder);
+        return holder;
     }
-    return holder;
+    if (errno == EAGAIN) {
+        dns_holder_linux_kill_hung(data_dir);
+    }
+    folder_close(&holder);
+    return -1;
 }
 
 static void dismiss(int holder)
@@ -297,7 +302,7 @@ static enum err open_sockets(
     tcp_at = at;
     tcp_at.sin_port = htons(tcp_port);
     if (self->sockets[UDP] < 0) {
-        self->previous = take_over(self->dir, self->sockets);
+        self->previous = take_over(self->data_dir, self->dir, self->sockets);
     }
     if (ensure_bound(&self->sockets[UDP], SOCK_DGRAM, &at) &&
         ensure_bound(&self->sockets[TCP], SOCK_STREAM, &tcp_at)) {
@@ -340,26 +345,106 @@ static int stop_service(struct child_launcher *launcher)
     return child_stop(&self_of(launcher)->service);
 }
 
-/* The previous service has answered until now, and keeps its holder until ours runs. */
-static void on_serving(struct dns_launcher *launcher)
+/* Returns 0 or an errno value. */
+static int replace_holder(struct launcher *self)
 {
-    struct launcher *self = self_of(&launcher->child);
     struct child holder = {.channel = -1};
     int code = start_holder(self, &holder);
+
+    folder_close(&self->ping);
+    self->silent_checks = 0;
+    self->is_held = code == 0;
+    (void)child_stop(self->is_held ? &self->holder : &holder);
+    if (self->is_held) {
+        self->holder = holder;
+    }
+    return code;
+}
+
+static void report_failure(struct child_observer observer, const char *text)
+{
+    trace(TRACE_WARNING, "dns", "%s", text);
+    if (observer.on_failed != NULL) {
+        observer.on_failed(observer.data, DNS_HOLDER_NAME, text);
+    }
+}
+
+/* The previous service has answered until now, and keeps its holder until ours runs. */
+static void on_serving(struct dns_launcher *launcher, struct child_observer observer)
+{
+    struct launcher *self = self_of(&launcher->child);
+    int code = replace_holder(self);
+    char text[ERROR_TEXT_MAX];
 
     dismiss(self->previous);
     folder_close(&self->previous);
     (void)unlinkat(self->dir, OBSOLETE_FILE, 0);
     if (code != 0) {
-        (void)child_stop(&holder);
-        trace(TRACE_WARNING, "dns",
-            "cannot start the socket holder, so queries will be refused during a restart: %s",
+        (void)snprintf(text, sizeof text,
+            "cannot start " DNS_HOLDER_NAME ", so queries will be refused during a restart: %s",
             strerrordesc_np(code));
+        report_failure(observer, text);
+    }
+}
+
+enum ping { PING_ANSWERED, PING_PENDING, PING_CLOSED, PING_NOT_SENT };
+
+/* The holder offers its sockets, as to the next agent, and goes on when the connection closes. */
+static enum ping ping_holder(struct launcher *self)
+{
+    const struct sockaddr_un at = address_in(self->dir, SOCKET_NAME);
+    ssize_t size;
+
+    if (self->ping < 0) {
+        self->ping = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        if (self->ping < 0 || connect(self->ping, (const struct sockaddr *)&at, sizeof at) != 0) {
+            /* Other errors, such as a lack of descriptors, say nothing about the holder. */
+            const bool is_closed = errno == ECONNREFUSED || errno == ENOENT;
+
+            folder_close(&self->ping);
+            return is_closed ? PING_CLOSED : PING_NOT_SENT;
+        }
+    }
+    size = recv(self->ping, &(char){0}, 1, 0);
+    if (size < 0 && errno == EAGAIN) {
+        return PING_PENDING;
+    }
+    folder_close(&self->ping);
+    return size == 1 ? PING_ANSWERED : PING_CLOSED;
+}
+
+static void report_alive(struct child_observer observer)
+{
+    if (observer.on_alive != NULL) {
+        observer.on_alive(observer.data, DNS_HOLDER_NAME);
+    }
+}
+
+/* Checks are counted instead of time, so that a pause of the machine is not blamed on the holder.
+ * One that could not be started is tried again like one that is silent. */
+static void check_holder(struct dns_launcher *launcher, struct child_observer observer)
+{
+    struct launcher *self = self_of(&launcher->child);
+    const enum ping ping = self->is_held ? ping_holder(self) : PING_PENDING;
+    char text[ERROR_TEXT_MAX];
+
+    if (ping == PING_ANSWERED) {
+        self->silent_checks = 0;
+        report_alive(observer);
         return;
     }
-    (void)child_stop(&self->holder);
-    self->holder = holder;
-    self->is_held = true;
+    if (ping == PING_NOT_SENT ||
+        (ping == PING_PENDING && ++self->silent_checks <= SILENT_CHECKS_MAX)) {
+        return;
+    }
+    if (self->is_held) {
+        (void)snprintf(text, sizeof text, DNS_HOLDER_NAME " failed and will be started again: %s",
+            ping == PING_CLOSED ? "it closed its socket" : "it stopped responding");
+        report_failure(observer, text);
+    }
+    if (replace_holder(self) == 0) {
+        report_alive(observer);
+    }
 }
 
 enum err dns_holder_linux_create(
@@ -379,11 +464,13 @@ enum err dns_holder_linux_create(
     *self = (struct launcher){
         .base = {.child = {.name = DNS_SERVICE_NAME, .start = start_service, .stop = stop_service},
             .open_sockets = open_sockets,
-            .on_serving = on_serving},
+            .on_serving = on_serving,
+            .check_holder = check_holder},
         .data_dir = data_dir,
         .dir = dir,
         .sockets = {-1, -1},
         .previous = -1,
+        .ping = -1,
         .lifeline = -1};
     *out_launcher = &self->base;
     return ERR_OK;
@@ -403,6 +490,7 @@ void dns_holder_linux_destroy(struct dns_launcher **launcher)
     folder_close(&self->sockets[UDP]);
     folder_close(&self->sockets[TCP]);
     folder_close(&self->previous);
+    folder_close(&self->ping);
     folder_close(&self->lifeline);
     folder_close(&self->dir);
     free(self);
@@ -413,11 +501,11 @@ void dns_holder_linux_stop(const char *data_dir)
 {
     AUTO(folder_close) int dir = open(data_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int sockets[SOCKETS] = {-1, -1};
-    AUTO(folder_close) int holder = take_over(dir, sockets);
+    AUTO(folder_close) int holder = take_over(data_dir, dir, sockets);
 
     dismiss(holder);
     if (holder >= 0) {
-        (void)!recv(holder, &(char){0}, 1, 0); /* Wait for its exit. */
+        (void)TEMP_FAILURE_RETRY(recv(holder, &(char){0}, 1, 0)); /* Wait for its exit. */
     }
     folder_close(&sockets[UDP]);
     folder_close(&sockets[TCP]);

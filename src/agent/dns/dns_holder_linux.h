@@ -11,6 +11,8 @@
  *
  * Agents of different releases use this exchange during an upgrade, so it must not change.
  *
+ * The agent replaces a holder that has died, or does not begin this exchange for 10 s.
+ *
  * A service exits when its agent and its holder have both closed a pipe, the lifeline.
  *
  * Owner    the launcher: create/destroy. A holder has no owner: it ends its service and exits when
@@ -26,7 +28,7 @@
 #define DNS_HOLDER_NAME "reckon-dns" /* Its argv[0]. */
 #define DNS_HOLDER_LINGER_MS 30000
 
-/* `data_dir` must outlive the launcher. A failure to start a holder is only logged. */
+/* `data_dir` must outlive the launcher. The observer hears about the holder. */
 MUST_USE enum err dns_holder_linux_create(
     const char *data_dir, struct dns_launcher **out_launcher, struct error *error);
 
@@ -34,7 +36,7 @@ MUST_USE enum err dns_holder_linux_create(
  * running. */
 void dns_holder_linux_destroy(struct dns_launcher **launcher);
 
-/* Tell the holder to exit, if there is one. */
+/* End the holder and its service, if there are any, and wait for their exit. */
 void dns_holder_linux_stop(const char *data_dir);
 
 /* The holder's program: main() calls it if argv[0] is DNS_HOLDER_NAME. argv[1] is the data

@@ -113,7 +113,8 @@ static enum err check_present(
     err = registry_proxy_find_digest(&pull->registry,
         pull->reference.digest[0] != '\0' ? pull->reference.digest : pull->reference.tag, now,
         &error);
-    if (err == ERR_CONNECTION || err == ERR_TIMEOUT || err == ERR_TLS || err == ERR_CANCELED) {
+    if (err == ERR_CONNECTION || err == ERR_TIMEOUT || err == ERR_TLS || err == ERR_CANCELED ||
+        err == ERR_IO) {
         *pull->error = error; /* Asking for more would go the same way. */
         return err;
     }

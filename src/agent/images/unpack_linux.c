@@ -631,6 +631,15 @@ static enum err make_entry(struct unpack *unpack, struct archive_entry *entry)
     }
 }
 
+static void report_progress(const struct unpack *unpack)
+{
+    const struct unpack_host *host = unpack->input.host;
+
+    if (host->on_progress != NULL) {
+        host->on_progress(host->data);
+    }
+}
+
 static enum err make_entries(struct unpack *unpack)
 {
     for (;;) {
@@ -652,6 +661,7 @@ static enum err make_entries(struct unpack *unpack)
         if (err != ERR_OK) {
             return err;
         }
+        report_progress(unpack);
     }
 }
 
@@ -665,6 +675,7 @@ static void set_folder_times(struct unpack *unpack)
         if (fd >= 0) {
             (void)utimensat(fd, ".", dated->times, 0);
         }
+        report_progress(unpack);
     }
 }
 

@@ -39,6 +39,8 @@ struct unpack_host {
     int (*mark_opaque)(void *data, const char *path);
     /* Called once, before the lower layers are first read. */
     void (*on_lower_used)(void *data);
+    /* Called after each entry, and after setting each directory's times. May be NULL. */
+    void (*on_progress)(void *data);
     void *data;
 };
 

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
+#include "cli/doctor/child_check.h"
 #include "cli/doctor/confinement_check.h"
 #include "cli/doctor/controller_check.h"
 #include "cli/doctor/credential_check.h"
@@ -294,6 +295,7 @@ struct nodes {
     char cause[NAMES_SHOWN_MAX];    /* Its NetworkUnavailable message. */
     uint32_t addressed_count;       /* Nodes that have reported an address. */
     struct confinement_check confinement;
+    struct child_check children;
 };
 
 static enum err on_node(void *data, const struct state_record *record, struct error *error)
@@ -308,6 +310,7 @@ static enum err on_node(void *data, const struct state_record *record, struct er
     TRY(doc_msgpack_decode(record->body, &arena, &node, error));
     nodes->count++;
     confinement_check_add(&nodes->confinement, key.name, &node);
+    child_check_add(&nodes->children, key.name, &node);
     nodes->addressed_count += GET_COUNT(&node, Node.status.addresses) > 0;
     unavailable = condition_find(&node, "NetworkUnavailable");
     if (TEXT_IS(unavailable, NodeCondition.status, "True")) {
@@ -395,6 +398,7 @@ static enum err check_nodes(struct console *console, struct report *report, stru
     }
     print_finding(report, &finding);
     confinement_check_report(&nodes.confinement, print_finding, report);
+    child_check_report(&nodes.children, print_finding, report);
     if (nodes.addressed_count == 0) {
         return ERR_OK; /* No node has an address, so skip the network checks. */
     }

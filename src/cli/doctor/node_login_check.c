@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/env_posix.h"
+#include "cli/doctor/child_check.h"
 #include "cli/doctor/confinement_check.h"
 #include "cli/node/node_login.h"
 #include "schema/field/field.h"
@@ -18,6 +19,7 @@ bool node_login_check_run(const char *dir, doctor_finding_fn on_finding, void *d
     struct doctor_finding finding = {
         .name = "node login", .text = "the cluster accepts this node's certificate"};
     struct confinement_check confinement = {0};
+    struct child_check children = {0};
     struct doc node = doc_null();
     struct pki_identity identity;
     struct error cause = {0};
@@ -43,6 +45,8 @@ bool node_login_check_run(const char *dir, doctor_finding_fn on_finding, void *d
     if (err == ERR_OK) {
         confinement_check_add(&confinement, GET_TEXT(&node, Node.metadata.name), &node);
         confinement_check_report(&confinement, on_finding, data);
+        child_check_add(&children, GET_TEXT(&node, Node.metadata.name), &node);
+        child_check_report(&children, on_finding, data);
     }
     return err != ERR_UNAUTHORIZED;
 }

@@ -92,10 +92,11 @@ void inline_child_deinit(struct inline_child *child)
     tls_context_destroy(&child->tls);
 }
 
-static void on_failed(void *data, const char *text)
+static void on_failed(void *data, const char *name, const char *text)
 {
     struct inline_child *child = data;
 
+    (void)name;
     child->failures++;
     (void)snprintf(child->failure, sizeof child->failure, "%s", text);
 }

@@ -105,9 +105,19 @@ static enum err take_serving(struct dns_relay *relay)
     }
     relay->is_serving = true;
     if (launcher->on_serving != NULL) {
-        launcher->on_serving(launcher);
+        launcher->on_serving(launcher, relay->options.observer);
     }
     trace(TRACE_INFO, "dns", "serving cluster DNS at %s", relay->address);
+    return ERR_OK;
+}
+
+static enum err take_heartbeat(const struct dns_relay *relay)
+{
+    struct dns_launcher *launcher = relay->options.launcher;
+
+    if (relay->is_serving && launcher->check_holder != NULL) {
+        launcher->check_holder(launcher, relay->options.observer);
+    }
     return ERR_OK;
 }
 
@@ -176,7 +186,7 @@ static enum err on_message(void *data, uint8_t type, struct bytes content)
 {
     switch (type) {
     case CHILD_LINK_HEARTBEAT:
-        return ERR_OK;
+        return take_heartbeat(data);
     case DNS_SERVING:
         return take_serving(data);
     case DNS_LOOKUPS:

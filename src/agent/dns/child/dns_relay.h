@@ -24,7 +24,9 @@ struct dns_launcher {
     enum err (*open_sockets)(
         struct dns_launcher *launcher, const char *address, uint16_t tcp_port, struct error *error);
     /* The child answers queries, so that of an earlier agent may exit. May be NULL. */
-    void (*on_serving)(struct dns_launcher *launcher);
+    void (*on_serving)(struct dns_launcher *launcher, struct child_observer observer);
+    /* Called at each heartbeat of a child that answers queries. May be NULL. */
+    void (*check_holder)(struct dns_launcher *launcher, struct child_observer observer);
 };
 
 struct dns_relay_options {

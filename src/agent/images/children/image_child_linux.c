@@ -5,20 +5,38 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/confinement/child_health.h"
 #include "agent/images/folder_linux.h"
+#include "agent/runtime/command_linux.h"
 #include "base/auto.h"
+#include "base/beacon.h"
 #include "base/check.h"
+#include "base/try.h"
 #include "base/utf8.h"
 
-enum { START_MS = 120000, STEP_MS = 100 };
+enum { STEP_MS = 100, HEARTBEAT_MS = 1000, STAT_SIZE = 128 };
+
+static struct beacon failures[CHILD_HEALTH_KINDS];
+
+static void count_failure(const struct image_child *child)
+{
+    const size_t kind = child_health_kind(child->name);
+
+    if (kind < CHILD_HEALTH_KINDS) {
+        beacon_add(&failures[kind], 1);
+    }
+}
 
 /* Callers would take other codes for a response of the registry. */
-static enum err fail_start(const char *name, const struct error *cause, struct error *error)
+static enum err fail_start(
+    const struct image_child *child, const struct error *cause, struct error *error)
 {
-    return error_set(error, ERR_IO, "%s: %s", name, cause->text);
+    count_failure(child);
+    return error_set(error, ERR_IO, "%s: %s", child->name, cause->text);
 }
 
 enum err image_child_start(
@@ -29,17 +47,64 @@ enum err image_child_start(
     child->name = options->name;
     return child_start(options, &child->process, &cause) == ERR_OK
                ? ERR_OK
-               : fail_start(child->name, &cause, error);
+               : fail_start(child, &cause, error);
+}
+
+/* The process is not reaped, because other threads may still use its ID. */
+static siginfo_t end_process(const struct image_child *child)
+{
+    const int pid = child->process.pid;
+    siginfo_t end = {0};
+
+    count_failure(child);
+    if (pid > 0 && kill(pid, SIGKILL) == 0) {
+        while (waitid(P_PID, (id_t)pid, &end, WEXITED | WNOWAIT) != 0 && errno == EINTR) {
+        }
+    }
+    return end;
+}
+
+/* The state D of proc_pid_stat(5). A slow disk would hold up the next child too. */
+static bool waits_for_disk(int pid)
+{
+    char text[STAT_SIZE];
+    AUTO(folder_close) int fd = -1;
+    const char *name_end;
+    ssize_t size;
+
+    (void)snprintf(text, sizeof text, "/proc/%d/stat", pid);
+    fd = open(text, O_RDONLY | O_CLOEXEC);
+    size = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
+    text[size > 0 ? size : 0] = '\0';
+    name_end = strrchr(text, ')');
+    return name_end != NULL && strncmp(name_end, ") D", strlen(") D")) == 0;
+}
+
+/* Count one step without a message, and kill the child after too many. */
+static enum err note_silence(
+    const struct image_child *child, uint64_t *silent_ms, struct error *error)
+{
+    *silent_ms += waits_for_disk(child->process.pid) ? 0 : STEP_MS;
+    if (*silent_ms < IMAGE_CHILD_SILENCE_MS) {
+        return ERR_OK;
+    }
+    (void)end_process(child);
+    return error_set(error, ERR_IO, "the process %s made no progress for %d s and was killed",
+        child->name, IMAGE_CHILD_SILENCE_MS / 1000);
 }
 
 enum err image_child_await_ready(struct image_child *child, struct error *error)
 {
     struct error cause = {0};
+    uint64_t silent_ms = 0;
     unsigned skipped; /* `reckon doctor` reports these steps. */
 
-    return child_await_ready(child->process.channel, START_MS, &skipped, &cause) == ERR_OK
+    while (poll(&(struct pollfd){.fd = child->process.channel, .events = POLLIN}, 1, STEP_MS) < 1) {
+        TRY(note_silence(child, &silent_ms, error));
+    }
+    return child_await_ready(child->process.channel, 0, &skipped, &cause) == ERR_OK
                ? ERR_OK
-               : fail_start(child->name, &cause, error);
+               : fail_start(child, &cause, error);
 }
 
 void image_child_stop(struct image_child *child)
@@ -58,32 +123,25 @@ enum err image_child_send(
     return err == ERR_OK ? ERR_OK : image_child_lose(child, error);
 }
 
-enum err image_child_receive(
-    const struct image_child *child, struct child_message *out_message, struct error *error)
+enum err image_child_receive(const struct image_child *child, uint64_t *silent_ms,
+    struct child_message *out_message, struct error *error)
 {
     enum err err = child_receive(child->process.channel, STEP_MS, out_message, NULL);
 
-    if (err == ERR_OK || err == ERR_TIMEOUT) {
-        return err;
+    if (err == ERR_TIMEOUT) {
+        TRY(note_silence(child, silent_ms, error));
+        return ERR_TIMEOUT;
+    }
+    if (err == ERR_OK) {
+        *silent_ms = 0;
+        return out_message->type == IMAGE_CHILD_HEARTBEAT ? ERR_TIMEOUT : ERR_OK;
     }
     return err == ERR_CLOSED ? image_child_lose(child, error) : image_child_refuse(child, error);
 }
 
-/* The process is not reaped, because other threads may still use its ID. */
-static siginfo_t end_process(int pid)
-{
-    siginfo_t end = {0};
-
-    if (pid > 0 && kill(pid, SIGKILL) == 0) {
-        while (waitid(P_PID, (id_t)pid, &end, WEXITED | WNOWAIT) != 0 && errno == EINTR) {
-        }
-    }
-    return end;
-}
-
 enum err image_child_lose(const struct image_child *child, struct error *error)
 {
-    const siginfo_t end = end_process(child->process.pid);
+    const siginfo_t end = end_process(child);
 
     return error_set(error, ERR_IO, "the process %s ended unexpectedly (%s %d)", child->name,
         end.si_code == CLD_EXITED ? "exit code" : "signal", end.si_status);
@@ -91,7 +149,7 @@ enum err image_child_lose(const struct image_child *child, struct error *error)
 
 enum err image_child_refuse(const struct image_child *child, struct error *error)
 {
-    (void)end_process(child->process.pid);
+    (void)end_process(child);
     return error_set(
         error, ERR_IO, "the process %s sent an invalid message and was killed", child->name);
 }
@@ -111,6 +169,11 @@ enum err image_child_read_result(
     }
     image_child_read_text(bytes_of(message->content + 1, message->size - 1), text);
     return error_set(error, (enum err)message->content[0], "%s", text);
+}
+
+uint64_t image_child_failures(size_t kind)
+{
+    return beacon_see(&failures[kind]);
 }
 
 void image_child_read_text(struct bytes text, char out_text[ERROR_TEXT_MAX])
@@ -163,6 +226,17 @@ enum err image_child_tell(int channel, uint8_t type, struct bytes content)
 
     (void)poll(&one, 1, -1);
     return child_send(channel, type, content, -1);
+}
+
+enum err image_child_keep_alive(int channel, uint64_t *sent_ms)
+{
+    const uint64_t now_ms = command_now_ms();
+
+    if (now_ms - *sent_ms < HEARTBEAT_MS) {
+        return ERR_OK;
+    }
+    *sent_ms = now_ms;
+    return image_child_tell(channel, IMAGE_CHILD_HEARTBEAT, bytes_of_string(""));
 }
 
 enum err image_child_report(int channel, enum err result, const struct error *error)

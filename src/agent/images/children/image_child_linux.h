@@ -5,15 +5,21 @@
  *
  * Owner    image_child_start() and image_child_stop().
  * Thread   any; these functions block. Threads may share a process, with a channel for each.
- * Promise  a child that ends early or sends an invalid message causes ERR_IO.
+ * Limit    a child is killed once the agent has waited IMAGE_CHILD_SILENCE_MS for its next message.
+ *          A child without a request has no deadline.
+ * Promise  a child that ends early, hangs or sends an invalid message causes ERR_IO.
  */
 #ifndef AGENT_IMAGES_CHILDREN_IMAGE_CHILD_LINUX_H
 #define AGENT_IMAGES_CHILDREN_IMAGE_CHILD_LINUX_H
 
 #include "agent/confinement/child_linux.h"
 
+/* Longer than a name lookup, during which libcurl may make no callback. */
+#define IMAGE_CHILD_SILENCE_MS 60000
+
 /* A result ends a job. It has an error code (1 byte) and the error's text. */
 enum { IMAGE_CHILD_RESULT = CHILD_FIRST_TYPE, IMAGE_CHILD_FIRST_TYPE };
+enum { IMAGE_CHILD_HEARTBEAT = UINT8_MAX };
 
 struct image_child {
     const char *name;
@@ -34,9 +40,11 @@ void image_child_stop(struct image_child *child);
 MUST_USE enum err image_child_send(
     const struct image_child *child, uint8_t type, struct bytes content, struct error *error);
 
-/* Returns ERR_TIMEOUT, without setting `error`, if no message begins within 100 ms. */
-MUST_USE enum err image_child_receive(
-    const struct image_child *child, struct child_message *out_message, struct error *error);
+/* Returns ERR_TIMEOUT, without setting `error`, after a heartbeat or 100 ms without a message.
+ * `silent_ms` is 0 when the wait for a message begins. It sums up these calls, so that a pause of
+ * the agent is not blamed on the child. */
+MUST_USE enum err image_child_receive(const struct image_child *child, uint64_t *silent_ms,
+    struct child_message *out_message, struct error *error);
 
 /* Kill a child whose channel has closed, and report how it ended. */
 enum err image_child_lose(const struct image_child *child, struct error *error);
@@ -48,6 +56,9 @@ enum err image_child_refuse(const struct image_child *child, struct error *error
 MUST_USE enum err image_child_read_result(
     const struct image_child *child, const struct child_message *message, struct error *error);
 
+/* How often children of a kind of child_health.h have failed in this process. */
+uint64_t image_child_failures(size_t kind);
+
 /* Copy a child's text as valid UTF-8 without control characters. A long text is cut. */
 void image_child_read_text(struct bytes text, char out_text[ERROR_TEXT_MAX]);
 
@@ -58,6 +69,10 @@ void image_child_confine(const struct confinement *confinement);
 
 /* Send a message. This waits without a limit, because the agent may be busy freeing disk space. */
 MUST_USE enum err image_child_tell(int channel, uint8_t type, struct bytes content);
+
+/* Call this during work that sends no other message. It sends one heartbeat a second at most.
+ * `sent_ms` is the caller's storage, 0 at first. */
+MUST_USE enum err image_child_keep_alive(int channel, uint64_t *sent_ms);
 
 MUST_USE enum err image_child_report(int channel, enum err result, const struct error *error);
 

@@ -23,6 +23,7 @@ struct session {
     struct registry_options options;
     struct registry *registry;
     struct child_message request;
+    uint64_t heartbeat_ms;
     size_t pending_size;
     uint8_t pending[CHILD_MESSAGE_MAX]; /* libcurl delivers smaller pieces. */
 };
@@ -63,13 +64,16 @@ static enum err on_bytes(void *data, struct bytes bytes)
     return ERR_OK;
 }
 
-/* libcurl calls this before it waits, so the agent gets all that has arrived. */
+/* libcurl calls this before it waits, so the agent gets all that has arrived. libcurl itself ends a
+ * transfer that stalls. */
 static bool is_abandoned(void *data)
 {
     struct session *session = data;
     struct pollfd one = {.fd = session->channel};
 
-    return flush(session) != ERR_OK || poll(&one, 1, 0) > 0;
+    return flush(session) != ERR_OK ||
+           image_child_keep_alive(session->channel, &session->heartbeat_ms) != ERR_OK ||
+           poll(&one, 1, 0) > 0;
 }
 
 static void on_warning(void *data, const char *text)

@@ -7,7 +7,8 @@
  *   agent: CLONE, with a new channel     child: serves that channel on another thread
  *   agent: a request                     child: [WARNING], [BEGIN, DATA...], [STATUS], a result
  *
- * The agent abandons a request by closing its channel.
+ * Heartbeats may come at any time during a request. The agent abandons a request by closing its
+ * channel.
  */
 #ifndef AGENT_IMAGES_CHILDREN_REGISTRY_CHILD_LINUX_H
 #define AGENT_IMAGES_CHILDREN_REGISTRY_CHILD_LINUX_H

@@ -24,6 +24,7 @@ static enum err await_message(
     const struct registry_proxy *proxy, struct child_message *out_message, struct error *error)
 {
     const struct registry_options *options = proxy->options;
+    uint64_t silent_ms = 0;
     enum err err;
 
     do {
@@ -31,7 +32,7 @@ static enum err await_message(
             (void)error_set(error, ERR_CANCELED, "the pull was cancelled");
             return ERR_CANCELED;
         }
-        err = image_child_receive(&proxy->child, out_message, error);
+        err = image_child_receive(&proxy->child, &silent_ms, out_message, error);
     } while (err == ERR_TIMEOUT);
     return err;
 }

@@ -81,6 +81,14 @@ static void on_lower_used(void *data)
     CHECK(child_send(CHILD_CHANNEL_FD, UNPACK_CHILD_LOWER, bytes_of_string(""), -1) == ERR_OK);
 }
 
+static void on_progress(void *data)
+{
+    static uint64_t heartbeat_ms;
+
+    (void)data;
+    (void)!image_child_keep_alive(CHILD_CHANNEL_FD, &heartbeat_ms); /* The result fails too. */
+}
+
 static enum err receive_directories(
     struct arena *arena, struct unpack_child_directories *directories, bool *out_is_layer)
 {
@@ -128,6 +136,7 @@ int unpack_child_run(void)
     const struct unpack_host host = {.read = read_block,
         .mark_opaque = mark_opaque,
         .on_lower_used = on_lower_used,
+        .on_progress = on_progress,
         .data = map_block(PROT_READ)};
     struct unpack_child_directories directories = {0};
     struct confinement confinement;

@@ -2,6 +2,7 @@
 /* Passes an archive from the decompressor to the unpacker, and checks the messages of both. */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -49,12 +50,23 @@ static enum err report_progress(const struct relay *relay, uint64_t bytes)
                : fail_layer(relay, progress->on_writing(progress->data, bytes, relay->error));
 }
 
+/* The writer of a pipe, such as `docker save`, may take any time. A file is always readable. */
+static bool is_pipe_empty(int fd)
+{
+    return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) == 0;
+}
+
 static enum err await_message(
     const struct relay *relay, const struct unpack_peer *peer, struct child_message *out_message)
 {
+    uint64_t silent_ms = 0;
     enum err err;
 
-    while ((err = image_child_receive(&peer->child, out_message, relay->error)) == ERR_TIMEOUT) {
+    while ((err = image_child_receive(&peer->child, &silent_ms, out_message, relay->error)) ==
+           ERR_TIMEOUT) {
+        if (peer == relay->decompressor && is_pipe_empty(relay->job->fd)) {
+            silent_ms = 0;
+        }
         TRY(report_progress(relay, 0));
     }
     return err;

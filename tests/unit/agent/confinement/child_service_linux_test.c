@@ -30,9 +30,9 @@ static void on_ended(void *data, enum err err, const char *text)
     ended++;
 }
 
-static void on_alive(void *data)
+static void on_alive(void *data, const char *name)
 {
-    (void)data;
+    (void)data, (void)name;
     alive++;
 }
 

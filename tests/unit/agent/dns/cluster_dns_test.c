@@ -38,9 +38,9 @@ static void on_known(void *data)
     ((struct rig *)data)->known++;
 }
 
-static void on_serving(struct dns_launcher *launcher)
+static void on_serving(struct dns_launcher *launcher, struct child_observer observer)
 {
-    (void)launcher;
+    (void)launcher, (void)observer;
     rig.serving++;
 }
 

@@ -50,12 +50,12 @@ static int ask(const char *name)
     return code;
 }
 
-static void (*start_holder)(struct dns_launcher *launcher);
+static void (*start_holder)(struct dns_launcher *launcher, struct child_observer observer);
 static int holders;
 
-static void on_serving(struct dns_launcher *launcher)
+static void on_serving(struct dns_launcher *launcher, struct child_observer observer)
 {
-    start_holder(launcher);
+    start_holder(launcher, observer);
     holders++;
 }
 

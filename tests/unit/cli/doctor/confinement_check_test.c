@@ -14,10 +14,10 @@ static void add_node(struct confinement_check *check, const char *name, unsigned
 {
     struct arena arena = {.size_max = 1 << 16};
     struct tree tree = {.arena = &arena};
-    struct doc node = doc_object(), skipped = node_doc_skipped(&tree, steps);
-    struct doc metadata = node_doc_metadata(&tree, steps != 0 ? &skipped : NULL);
+    struct doc node = doc_object();
+    struct doc metadata =
+        node_doc_metadata(&tree, steps != 0 ? &(struct node_doc_children){steps, ""} : NULL);
 
-    assert_int_equal(skipped.type == DOC_NULL, steps == 0);
     tree_set(&tree, &node, "metadata", metadata);
     confinement_check_add(check, bytes_of_string(name), &node);
     arena_deinit(&arena);

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/doctor/child_check.h"
+
+#include <stdio.h>
+
+#include "base/text.h"
+#include "schema/field/condition.h"
+#include "schema/field/field.h"
+
+#define RUNTIME_PREFIX "reckon://"
+
+enum { FIRST_MINOR = 10 }; /* 0.10.0 is the first release with the annotation. */
+
+static bool reports_children(struct bytes version)
+{
+    struct bytes major, minor;
+    uint64_t number;
+
+    return text_next(&version, '.', &major) && text_next(&version, '.', &minor) &&
+           text_read_uint(minor, &number) &&
+           (!text_is(major, RUNTIME_PREFIX "0") || number >= FIRST_MINOR);
+}
+
+void child_check_add(struct child_check *check, struct bytes name, const struct doc *node)
+{
+    const struct bytes version = GET_TEXT(node, Node.status.nodeInfo.containerRuntimeVersion);
+    const struct bytes failed =
+        tree_text(GET(node, Node.metadata.annotations), CHILD_HEALTH_ANNOTATION);
+    const struct doc *ready = condition_find(node, "Ready");
+
+    if (!text_begins(version, RUNTIME_PREFIX)) {
+        return;
+    }
+    if (!reports_children(version) || ready == NULL ||
+        TEXT_IS(ready, NodeCondition.status, "Unknown")) {
+        check->unknown++;
+        return;
+    }
+    check->known++;
+    for (size_t i = 0; i < CHILD_HEALTH_KINDS; i++) {
+        const enum child_state state = child_health_read(failed, i);
+        struct child_check_kind *kind = &check->kinds[i];
+
+        kind->count += state != CHILD_WORKING;
+        if (state > kind->state) {
+            kind->state = state;
+            (void)snprintf(kind->node, sizeof kind->node, "%.*s", TEXT_OF(name));
+        }
+    }
+}
+
+static struct doctor_finding describe_failure(const struct child_check_kind *kind, const char *name)
+{
+    const bool is_down = kind->state == CHILD_DOWN;
+    struct doctor_finding finding = {.name = "children",
+        .state = is_down ? DOCTOR_ERROR : DOCTOR_WARNING,
+        .next = "kubectl get events -A --field-selector reason=ChildProcessFailed"};
+    char others[48] = "";
+
+    if (kind->count > 1) {
+        (void)snprintf(others, sizeof others, " (it has failed on %u nodes)", kind->count);
+    }
+    (void)snprintf(finding.text, sizeof finding.text, "%s on %s %s%s", name, kind->node,
+        is_down ? "has failed, and no replacement has answered yet"
+                : "has failed in the last 10 minutes, and was replaced",
+        others);
+    return finding;
+}
+
+static void append(struct doctor_finding *finding, const char *first, const char *second)
+{
+    const size_t size = strlen(finding->text);
+
+    (void)snprintf(finding->text + size, sizeof finding->text - size, "%s%s", first, second);
+}
+
+void child_check_report(const struct child_check *check, doctor_finding_fn on_finding, void *data)
+{
+    struct doctor_finding working = {.name = "children"};
+    char unknown[96];
+
+    for (size_t i = 0; i < CHILD_HEALTH_KINDS && check->known > 0; i++) {
+        if (check->kinds[i].state != CHILD_WORKING) {
+            const struct doctor_finding failure =
+                describe_failure(&check->kinds[i], child_health_name(i));
+
+            on_finding(data, &failure);
+        } else {
+            append(&working, working.text[0] == '\0' ? "no failure in the last 10 minutes: " : ", ",
+                child_health_name(i));
+        }
+    }
+    if (check->unknown > 0) {
+        (void)snprintf(unknown, sizeof unknown,
+            "unknown on %u of %u nodes, whose agent is silent or older than 0.10.0", check->unknown,
+            check->unknown + check->known);
+        append(&working, working.text[0] == '\0' ? "" : "; ", unknown);
+    }
+    if (working.text[0] != '\0') {
+        on_finding(data, &working);
+    }
+}
