@@ -51,6 +51,16 @@ if(RECKON_CHECK)
     set_tests_properties(systemd/upgrade PROPERTIES FIXTURES_REQUIRED release-0.8.0)
 endif()
 
+if(RECKON_CHECK)
+    foreach(release previous 0.8.0)
+        add_test(NAME docs/downgrade-${release} COMMAND ${Python3_EXECUTABLE} -B
+            ${CMAKE_CURRENT_SOURCE_DIR}/downgrade_test.py $<TARGET_FILE:reckon> ${release})
+        set_tests_properties(docs/downgrade-${release} PROPERTIES LABELS docs ${waits}
+            SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}"
+            FIXTURES_REQUIRED release-${release})
+    endforeach()
+endif()
+
 function(drill_test name script reckon)
     add_test(NAME docs/${name} COMMAND ${Python3_EXECUTABLE} -B
         ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${reckon} ${ARGN})
