@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Follows the production checklist on three servers and two nodes, with the commands and settings
 of the pages that it links to. A developer then runs the quick start's rollout, incident and
-rollback on that cluster.
+rollback on that cluster. The servers run as their own user, root works under umask 077, and the
+servers' credentials are replaced on the way.
 
     checklist_test.py RECKON
 
@@ -16,15 +17,14 @@ import subprocess
 import sys
 import tempfile
 
-from tests.docs import blocks, hosts, setup_test
+from tests.docs import blocks, credentials, hosts, setup_test
 from tests.e2e import machine
-from tests.programs import audit_sink, conda, s3_server
+from tests.programs import conda, s3_server
 
 DOCS = hosts.TOP / "docs"
 CHECKLIST = "operations/production-checklist.md"
 BACKUP = "operations/continuous-backup.md"
 QUICK_START = "getting-started/quickstart.md"
-OUTSIDE = "10.0.0.254"  # The address of the audit sink and S3.
 WITNESS = "/var/lib/auditor/checkpoints"  # All servers share its directory.
 NOT_FOLLOWED = {
     "[Size]": "a decision",
@@ -71,6 +71,7 @@ def replace(text, printed, actual):
 
 
 def append(host, path, text):
+    host.path(path).touch(0o600)
     with host.path(path).open("a", encoding="utf-8") as file:
         file.write(text)
 
@@ -78,13 +79,12 @@ def append(host, path, text):
 @follows("Review the [hardening settings]", "Enable the admission plugin",
          "Set up the [continuous backup]", "Set the [retention]", "Send [audit events]",
          "Publish checkpoints")
-def configure_server(server, s3, sink, folder):
+def configure_server(server, s3, logins, folder):
     hardening, anonymous, _ = settings("security/hardening.md", "Hardening")
     append(server, "/etc/reckon/authentication.yaml", anonymous)
-    shutil.copy(s3.credentials, server.path("/etc/reckon/s3-credentials"))
-    shutil.copy(DOCS / "examples/audit-policy.yaml", server.path("/etc/reckon"))
-    sink.write_config(server.path("/etc/reckon/audit-webhook.yaml"))
-    server.run("mkdir /var/log/reckon")  # As systemd does for the unit.
+    append(server, "/etc/reckon/audit-policy.yaml",
+           (DOCS / "examples/audit-policy.yaml").read_text("utf-8"))
+    logins.install(server)
     server.run("mkdir -p {0}/auditor /var/lib/auditor; mount --bind {0}/auditor /var/lib/auditor"
                .format(folder))
     append(server, "/etc/reckon/server.yaml", "".join([
@@ -229,16 +229,14 @@ def main():
     hosts.enter()
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="reckon-docs-"))
-        network = hosts.Network(sys.argv[1], folder)
-        hosts.ip("link set lo up")
-        hosts.ip("address add %s/24 dev lan" % OUTSIDE)
-        sink = stack.enter_context(audit_sink.AuditSink(OUTSIDE))
-        s3 = stack.enter_context(s3_server.S3Server(folder, OUTSIDE))
+        network = hosts.Network(sys.argv[1], folder, is_confined=True)
+        logins = stack.enter_context(credentials.Credentials())
+        s3 = logins.s3 = stack.enter_context(s3_server.S3Server(folder, credentials.OUTSIDE))
         stack.enter_context(network)
         machines = [network.add() for _ in range(5)]
         servers, nodes, first = machines[:3], machines[3:], machines[0]
         for server in servers:
-            configure_server(server, s3, sink, folder)
+            configure_server(server, s3, logins, folder)
         for node in nodes:
             configure_node(node)
             stack.enter_context(registry(node, folder))
@@ -248,11 +246,13 @@ def main():
         delete_tokens(first)
         prepare_operations(first)
         add_developer(first, developer)
+        logins.replace(servers)
 
         quick_start(first, developer)
 
         expect_enforcement(developer, nodes)
-        expect_records(first, s3, sink)
+        expect_records(first, s3, logins.sink)
+        logins.expect_old_ones_kept(servers)
         run_doctor(machines)
 
 

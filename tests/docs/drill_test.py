@@ -5,6 +5,9 @@
 Each round makes changes and restores: `earliest` to before them all, `same-address` and
 `new-address` to a random revision, and `snapshot` from a file. The oracles are the processes, the
 nodes' disks and the applications' own records.
+
+The servers run as their own user, and root works under umask 077. Each round replaces the
+credentials of the servers' webhooks.
 """
 
 import argparse
@@ -19,7 +22,7 @@ import subprocess
 import tempfile
 import time
 
-from tests.docs import blocks, drill_workload, hosts, setup_test
+from tests.docs import blocks, credentials, drill_workload, hosts, setup_test
 from tests.e2e.host import workload
 from tests.support.polling import wait_for
 
@@ -48,9 +51,9 @@ def running_pods():
 
 
 class Drill:
-    def __init__(self, network, seed):
-        self.network, self.random = network, random.Random(seed)
-        self.servers = [network.add() for _ in range(3)]
+    def __init__(self, network, logins, seed):
+        self.network, self.logins, self.random = network, logins, random.Random(seed)
+        self.servers = [self.add_server() for _ in range(3)]
         self.nodes = [network.add() for _ in range(2)]
         self.admin = network.add()  # Its kubeconfig must outlast all restores.
         self.claims = {}  # The names of all claims so far, by volume.
@@ -66,6 +69,13 @@ class Drill:
             node.run(re.findall("reckon join .*", output)[2] + "; reckon image import " + archive)
         self.apply(*drill_workload.applications(*(node.name for node in self.nodes)))
         wait_for("the database answers", lambda: records("acknowledged"), retry_on=())
+
+    def add_server(self):
+        server = self.network.add()
+        self.logins.install(server)
+        server.run("echo 'audit-webhook-config-file: /etc/reckon/audit-webhook.yaml' "
+                   ">>/etc/reckon/server.yaml")
+        return server
 
     def join_servers(self, output):
         commands = re.findall("reckon join --role server .*", output)
@@ -158,7 +168,7 @@ class Drill:
         if kind == "snapshot":
             command = blocks.commands(SNAPSHOTS, "Keep the CA")[1]
         elif kind == "new-address":
-            self.servers = [self.network.add() for _ in self.servers]
+            self.servers = [self.add_server() for _ in self.servers]
             command = command.rstrip() + FLAGS
         else:
             self.random.shuffle(self.servers)
@@ -265,6 +275,7 @@ class Drill:
             lost, unknown = self.await_differences()
             assert expired in lost, lost
         self.resolve(lost, unknown)
+        self.logins.replace(self.servers)
         if kind != "earliest":
             self.lose_each_server()
         self.check_applications()
@@ -289,10 +300,11 @@ def main():
     options = parser.parse_args()
     hosts.enter()
     with tempfile.TemporaryDirectory(prefix="reckon-docs-") as folder, \
-            hosts.Network(options.reckon, folder) as network:
+            hosts.Network(options.reckon, folder, is_confined=True) as network, \
+            credentials.Credentials() as logins:
         subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=755", "none", "/mnt"], check=True)
         SHARED.mkdir()
-        drill, start = Drill(network, options.seed), time.monotonic()
+        drill, start = Drill(network, logins, options.seed), time.monotonic()
         for number, kind in enumerate(options.rounds):
             ticks = len(records("ticks"))
             drill.run_round(number, kind)

@@ -72,7 +72,8 @@ def ip(words):
 class Network:
     """Context manager for the network 10.0.0.0/24 and its machines.
 
-    With `is_confined` the servers run as their own user, as after a new installation.
+    With `is_confined` the servers run as their own user, as after a new installation, and root
+    works under umask 077.
     """
 
     def __init__(self, reckon, folder, is_confined=False):
@@ -103,14 +104,15 @@ class Network:
 
     def add(self):
         """The next machine: host1 at 10.0.0.1, and so on."""
-        self.hosts.append(Host(self.folder, len(self.hosts) + 1))
+        self.hosts.append(Host(self.folder, len(self.hosts) + 1, 0o077 if self.is_confined else -1))
         if self.is_confined:
             self.hosts[-1].run("reckon service confine")
         return self.hosts[-1]
 
 
 class Host:
-    def __init__(self, folder, number):
+    def __init__(self, folder, number, umask=-1):
+        self.umask = umask
         self.name = "host%d" % number
         self.own = folder / self.name
         self.own.mkdir()
@@ -147,7 +149,7 @@ class Host:
             ["nsenter", "--target", str(self.holder.pid), "--net", "--mount", "--uts", "bash", "-e",
              "-o", "pipefail", "-c", "cd; " + script],
             env=self.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, check=False, timeout=TIMEOUT_S)
+            stderr=subprocess.STDOUT, text=True, check=False, timeout=TIMEOUT_S, umask=self.umask)
         if is_shown:
             print("%s# %s\n%s" % (self.name, script.rstrip(), done.stdout), flush=True)
         return done

@@ -35,6 +35,7 @@ REGION = "eu-test-1"
 SLOW_DOWN = (503, b"<Error><Code>SlowDown</Code><Message>Send fewer requests</Message></Error>")
 RESET = (0, b"")
 NO_CHECKSUM = (400, b"<Error><Code>InvalidRequest</Code><Message>No checksum</Message></Error>")
+UNKNOWN_KEY = (403, b"<Error><Code>InvalidAccessKeyId</Code><Message>Revoked</Message></Error>")
 
 
 def signer(region=REGION):
@@ -75,9 +76,14 @@ class Relay(http.server.BaseHTTPRequestHandler):
         # Amazon S3 demands the checksum in a bucket with Object Lock. MinIO never does.
         checksum = base64.b64encode(hashlib.md5(body).digest()).decode()
         refusal = self.command == "PUT" and self.headers["Content-MD5"] != checksum and NO_CHECKSUM
+        headers = {name.title(): value for name, value in self.headers.items() if name != "Expect"}
+        if owner.access_key is not None:  # The signature does not cover the access key.
+            before, found, after = headers["Authorization"].partition("=%s/" % owner.access_key)
+            headers["Authorization"] = "%s=%s/%s" % (before, ACCESS_KEY, after)
+            refusal = refusal if found else UNKNOWN_KEY
         status, content = refusal or owner.fault(self.command, self.path) or owner.send(
-            self.command, self.path, body,
-            {name: value for name, value in self.headers.items() if name != "Expect"})
+            self.command, self.path, body, headers)
+        owner.uploads += self.command == "PUT" and status == 200
         if status == RESET[0]:
             self.close_connection = True
             return
@@ -107,6 +113,8 @@ class S3Server:
         self.folder = pathlib.Path(folder)
         self.fault = lambda method, path: None
         self.requests = []
+        self.uploads = 0  # The successful ones.
+        self.access_key = None  # If set, the only one that is accepted, in place of ACCESS_KEY.
         self.unsigned = []  # The requests whose signature botocore rejects.
         self.upload_headers = {}
         self.process = None
@@ -116,9 +124,7 @@ class S3Server:
         self.proxy.owner = self
         self.endpoint = "%s://%s:%d" % ("https" if tls else "http", host, self.proxy.server_port)
         self.credentials = self.folder / "s3-credentials"
-        self.credentials.write_text(
-            "[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n"
-            % (ACCESS_KEY, SECRET_KEY))
+        self.credentials.write_text(self.credentials_for(ACCESS_KEY))
         self.flags = ["--backup-s3-endpoint", self.endpoint, "--backup-s3-region", REGION,
                       "--backup-s3-credentials", str(self.credentials)]
         if tls:
@@ -154,6 +160,10 @@ class S3Server:
         self.proxy.server_close()
         self.process.kill()
         self.process.wait()
+
+    @staticmethod
+    def credentials_for(key):
+        return "[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n" % (key, SECRET_KEY)
 
     @staticmethod
     def url(prefix):
