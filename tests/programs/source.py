@@ -170,7 +170,7 @@ def encode(text):
 
 
 def comparable(value):
-    """Remove nulls and empty values, which docs/compatibility.md allows to differ."""
+    """Remove nulls and empty values, which docs/reference/differences.md allows to differ."""
     if isinstance(value, dict):
         parts = {key: comparable(one) for key, one in value.items()}
         return {key: one for key, one in parts.items() if one not in (None, {}, [], "")}

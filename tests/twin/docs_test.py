@@ -1,6 +1,9 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""The tables in docs/compatibility.md come from the files intended.yaml. --write updates them."""
+"""The tables in docs/reference/differences.md come from the files intended.yaml.
+
+--write updates them.
+"""
 
 import re
 import sys
@@ -9,7 +12,7 @@ import yaml
 
 from tests.twin import compare
 
-PAGE = compare.HERE.parents[1] / "docs" / "compatibility.md"
+PAGE = compare.HERE.parents[1] / "docs/reference/differences.md"
 # The heading of each table's first column, and the source of its rows.
 TABLES = {"case": "intended.yaml", "situation": "sequences/intended.yaml",
           "subject": "pods/intended.yaml", "traffic or query": "services/intended.yaml",

@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # The intended differences between reckon and the kube-apiserver of the differential test.
 #
-# `case`, `reckon` and `reason` are a row of the table in docs/compatibility.md; after a change, run
-# tests/twin/docs_test.py --write. An entry with `version` is a difference between the peer's version
-# and the one that reckon implements, and has no row. `match` has regular expressions for the lines
-# that twin_test.py prints: "VERDICT KIND/NAME VERB PATH=VALUE => DIFFERENCE".
+# `case`, `reckon` and `reason` are a row of a table in docs/reference/differences.md. After a
+# change, run tests/twin/docs_test.py --write.
+#
+# An entry with `version` is a difference between the peer's version and the one that reckon
+# implements, and has no row. `match` has regular expressions for the lines that twin_test.py
+# prints:
+# "VERDICT KIND/NAME VERB PATH=VALUE => DIFFERENCE".
 - case: A field that Kubernetes writes as `null`
   reckon: May leave it out
   reason: Clients decode both alike, and stored objects and template hashes stay as they are
@@ -56,7 +59,7 @@
   - '^(accepts|causes) Widget/\S+ apply\S* \S+=(\{\}|\[\]|"<removed>") => .*(must be of type \w+: "null"|TypeInvalid|lacks <nil>)'
 - case: A name of more than 253 bytes for an Event, role, binding, budget or signing request
   reckon: Rejects it
-  reason: It is the [limit](reference/limits.md) for all names
+  reason: It is the [limit](limits.md) for all names
   match: ['^refuses \S+ create metadata.name="a{300}"']
 - case: A DaemonSet's annotation `deprecated.daemonset.template.generation` that is not a number
   reckon: Replaces it; Kubernetes cannot decode the request
@@ -113,7 +116,7 @@
   match: ['^(refuses|causes) PersistentVolume/.* => .*spec.flexVolume']
 - case: An autoscaler with `minReplicas` 0 and an `Object` or `External` metric
   reckon: Accepts it
-  reason: reckon [scales to zero](workloads/controllers.md#autoscaling-horizontalpodautoscaler)
+  reason: reckon [scales to zero](../workloads/controllers.md#autoscaling-horizontalpodautoscaler)
   match: ['^(accepts|causes) HorizontalPodAutoscaler/\S+ \S+ spec.minReplicas=0 ']
 - case: A RuntimeClass with an overhead that is finer than `1m`
   reckon: Rounds it up

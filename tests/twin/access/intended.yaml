@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # Requests that kube-apiserver refuses and that reckon allows on purpose.
 #
-# `case`, `reckon` and `reason` are a row of a table in docs/compatibility.md; after a change, run
-# tests/twin/docs_test.py --write. `match` has regular expressions for the lines that access_test.py
+# `case`, `reckon` and `reason` are a row of a table in docs/reference/differences.md. After a
+# change, run tests/twin/docs_test.py --write.
+#
+# `match` has regular expressions for the lines that access_test.py
 # prints: "VERDICT CASE => KUBERNETES' RESPONSE (as USER; reckon: RESPONSE)".
 - case: A node reads Namespaces, EndpointSlices and NetworkPolicies
   reckon: Allows it
