@@ -90,8 +90,8 @@ foreach(source ${fuzz_sources})
 endforeach()
 
 # The other test suites have their own CMakeLists.txt.
-foreach(part tidy lint raft sim power nemesis e2e history aged rollback releases docs twin programs
-        kubeadm vm)
+foreach(part tidy lint raft sim power nemesis e2e history aged coverage rollback releases docs twin
+        programs kubeadm vm)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
         add_subdirectory(${part})
     endif()

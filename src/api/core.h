@@ -125,15 +125,15 @@ struct core_read_past {
     bool is_exact;            /* The objects must be as they were stored, without erased data. */
     struct error error;       /* After ERR_GONE: set if erased data is the cause. */
     core_read_past_fn on_done;
-    enum err result;             /* As for past_find() and past_complete_state(). */
-    struct view *view;           /* The caller's; NULL unless result is ERR_OK. */
-    uint64_t revision, time_ms;  /* The last one in the view, and its time. */
-    uint64_t other_revision;     /* Timestamps are out of order, and could mean this one; or 0. */
-    struct coverage_start start; /* Set whatever the result is. */
-    struct coverage_restore restore; /* The one that discarded the state at `when`, if any. */
-    struct core *core;               /* Private. */
-    struct env *home;                /* Private. */
-    struct env_job job;              /* Private. */
+    enum err result;               /* As for past_find() and past_complete_state(). */
+    struct view *view;             /* The caller's; NULL unless result is ERR_OK. */
+    uint64_t revision, time_ms;    /* The last one in the view, and its time. */
+    uint64_t other_revision;       /* Timestamps are out of order, and could mean this one; or 0. */
+    bool seeks_erased, has_erased; /* Whether to look for erased data in `range`; the result. */
+    struct coverage_read coverage; /* Its `start` is set whatever the result is. */
+    struct core *core;             /* Private. */
+    struct env *home;              /* Private. */
+    struct env_job job;            /* Private. */
 };
 
 /* Changes that a front's window has no more. */

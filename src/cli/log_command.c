@@ -586,7 +586,12 @@ static enum err find_purgeable(
 {
     struct walk walk = {.from = index, .to = index, .on_entry = check_purgeable, .data = purging};
     enum err err = ask_entries(&walk, console, error);
+    struct status_record record;
 
+    if (err == ERR_GONE && console_status(console, &record, &(struct error){0}) == ERR_OK) {
+        *error = (struct error){0};
+        return coverage_start_fail_entry(record.index_first, "that entry is ", error);
+    }
     if (err == ERR_OK && purging->has_operations) {
         err = erasure_survey_check_retained(console, index, error);
     }

@@ -162,8 +162,9 @@ def a_secret_stays_secret(shop):
                 "--user=bob")
     empty = shop.here.k("get", "--raw", path.replace("shop", "kube-public"), "--as", "bob")
     answer = json.loads(shop.here.k("get", "--raw", path, "--as", "bob"))
-    if answer.pop("notChecked") != json.loads(empty.replace("kube-public", "shop"))["notChecked"]:
-        raise SystemExit("the note about permissions depends on hidden objects")
+    for notes in "notChecked", "coverage":
+        if answer.pop(notes) != json.loads(empty.replace("kube-public", "shop"))[notes]:
+            raise SystemExit("the note about permissions depends on hidden objects")
     if re.search("secret|" + ENCODED, json.dumps(answer)):
         raise SystemExit("a viewer learns of the Secret")
     workloads = json.loads(shop.here.k("get", "--raw", path, "--as", "bob"))["workloads"]

@@ -407,7 +407,8 @@ def check_exported_audit(source, mirror, folder):
     expect("audit events: 1" in mirror.stderr and "no recorded change: 1" in mirror.stderr,
            "unreadable and unmatched events are counted")
     said = mirror.run("audit", "changes", "-n", "shop")
-    expect("match no audit event" in said and "the first sync" in said, "what a report omits")
+    expect("match no audit event" in said and "changes of its source only since" in said,
+           "what a report omits")
     expect(mirror.find("/record/mirror")["delaySeconds"] == 1, "late events delay nothing")
 
 

@@ -14,6 +14,7 @@
 #include "api/mirror/exchange_mirror.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "base/timestamp.h"
 #include "base/try.h"
 #include "history/coverage/coverage.h"
@@ -192,7 +193,7 @@ void exchange_past_coverage(struct exchange *exchange, struct coverage *out_cove
     const struct view *view = exchange->shared->window.view;
 
     *out_coverage = (struct coverage){.question = {.types = view, .kind = exchange->route.kind},
-        .start = exchange_past_result(exchange)->start,
+        .start = exchange_past_result(exchange)->coverage.start,
         .tree.arena = &exchange->arena};
     out_coverage->start.is_mirror = view_is_mirror(view);
 }
@@ -206,8 +207,13 @@ struct doc exchange_past_missing(struct exchange *exchange, const struct schema_
 
     exchange_past_coverage(exchange, &coverage);
     coverage.question.kind = kind;
-    coverage_add_restore(&coverage, &past_read->restore);
+    coverage_add_restore(&coverage, &past_read->coverage.restore);
     coverage_check_gaps(&coverage, &(struct coverage_period){.from = point, .to = point});
+    if (past_read->has_erased) {
+        coverage_add(&coverage, COVERAGE_ERASED,
+            bytes_of_string("data of some objects was erased from the log, so objects and fields "
+                            "may be missing or wrong"));
+    }
     return coverage_list(&coverage, COVERAGE_ANY);
 }
 
@@ -220,7 +226,7 @@ void exchange_past_fail_absent(
     exchange_past_coverage(exchange, &coverage);
     coverage.start = *start;
     coverage_add_earlier(&coverage, "it may be ");
-    (void)coverage_fail_absent(&coverage, COVERAGE_ANY, what, &error);
+    (void)coverage_fail_absent(&coverage, what, &error);
     exchange_reject(exchange, 404, "NotFound", "%s", error.text);
 }
 
@@ -246,7 +252,7 @@ static void fail_past(struct exchange *exchange)
     } else if (past_read->result == ERR_GONE) {
         fail_too_old(exchange);
     } else if (past_read->result == ERR_NOT_FOUND && past_read->gone.size > 0) {
-        exchange_past_fail_absent(exchange, &past_read->start,
+        exchange_past_fail_absent(exchange, &past_read->coverage.start,
             bytes_of_string("the retained history has no deletion of this object"));
     } else if (past_read->result == ERR_NOT_FOUND) {
         exchange_reject(exchange, 404, "NotFound", "revision %llu does not exist yet",
@@ -300,6 +306,14 @@ void exchange_past_read_done(struct exchange *exchange)
     exchange_activity_run(exchange, exchange->on_step);
 }
 
+/* A selector misses an object whose labels were erased. The first page of a list says so. A user
+ * who selects one name may not be allowed to learn of the other objects. */
+static bool seeks_erased(const struct exchange *exchange)
+{
+    return exchange->route.kind != NULL && url_parameter(&exchange->url, "continue").size == 0 &&
+           !text_contains(url_parameter(&exchange->url, "fieldSelector"), "metadata.name");
+}
+
 enum err exchange_past_prepare_read(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
@@ -318,7 +332,8 @@ enum err exchange_past_prepare_read(struct exchange *exchange)
         .gone = exchange->past.gone,
         .namespace = route->namespace,
         .fork = exchange->forking,
-        .is_exact = !exchange->past.is_asked};
+        .is_exact = !exchange->past.is_asked,
+        .seeks_erased = seeks_erased(exchange)};
     if (is_discovery(route)) {
         return object_key_range_of(bytes_of_string(CRD_GROUP), bytes_of_string(CRD_RESOURCE),
             bytes_of(NULL, 0), &past_read->range);

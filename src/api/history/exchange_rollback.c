@@ -544,7 +544,7 @@ static void read_present(struct exchange *exchange)
 static bool check_coverage(struct exchange *exchange)
 {
     const struct core_read_past *read = exchange_past_result(exchange);
-    const bool is_lost = read->restore.time_ms != 0;
+    const bool is_lost = read->coverage.restore.time_ms != 0;
     struct doc missing = {0};
 
     for (const struct rollback_scope *scope = exchange->past.back.rollback->scopes;
@@ -559,7 +559,7 @@ static bool check_coverage(struct exchange *exchange)
         "nothing was changed: the state at that point is not known, because %.*s; for the last "
         "state that the log has before it, give revision %llu",
         TEXT_OF(GET_TEXT(&missing.elements[0], Omission.message)),
-        (unsigned long long)(is_lost ? read->restore.last_revision : read->revision));
+        (unsigned long long)(is_lost ? read->coverage.restore.last_revision : read->revision));
 }
 
 /* A rollback does not guess what an ambiguous time means (history/replay/past_clock.h). */

@@ -43,11 +43,15 @@ static void on_release_read(struct exchange *exchange)
         !exchange_rollback_authorize_release(exchange)) {
         return;
     }
-    if (release->is_truncated || release->objects.count == 0) {
+    if (release->is_truncated || release->has_erased || release->objects.count == 0) {
         struct error why = {.text = "the release changed no object"};
 
         if (release->is_truncated) {
             (void)coverage_start_fail(&release->start, "the start of the release is ", &why);
+        } else if (release->has_erased) {
+            (void)error_set(&why, ERR_GONE,
+                "a purge has erased data of an object that may belong to the release. To revert "
+                "the changes that reckon show lists, name their objects and give --to and --until");
         }
         (void)exchange_reject(exchange, 409, "Conflict", "nothing was changed: %s", why.text);
         return;

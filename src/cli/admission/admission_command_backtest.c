@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cli/admission/admission_command.h"
 #include "cli/history/history_command.h"
+#include "cli/history/queries/coverage_notes.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/word_wrap.h"
 #include "schema/history/history_field.h"
@@ -133,9 +134,7 @@ static void summarize(const struct doc *answer, char out_text[ERROR_TEXT_MAX])
         GET_INT(answer, BacktestResult.skippedSecrets) > 0
             ? "Writes of Secrets were skipped: use --show-secrets to check them.\n"
             : "");
-    FOR_EACH (omission, GET_LIST(answer, BacktestResult.omitted)) {
-        word_wrap_format(stderr, "Warning: %.*s.", TEXT_OF(GET_TEXT(omission, Omission.message)));
-    }
+    coverage_notes_print_answer(answer);
 }
 
 static void print_encoded(struct admission_command *command, const struct doc *answer)

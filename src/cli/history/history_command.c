@@ -15,6 +15,7 @@
 #include "cli/access/admin_api.h"
 #include "cli/history/incidents/incident_logs.h"
 #include "cli/history/kubectl/kubectl_call.h"
+#include "cli/history/queries/coverage_notes.h"
 #include "cli/output/pager_linux.h"
 #include "cli/output/shown_print.h"
 #include "history/releases/release.h"
@@ -268,7 +269,7 @@ static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
 {
     struct query_question *question = &query_run->question;
     struct tree tree = {.arena = &query_run->arena};
-    struct doc items = doc_array();
+    struct doc items = doc_array(), earlier = doc_null();
     const struct query_question first = *question;
     const uint64_t limit = question->request.limit;
 
@@ -281,7 +282,9 @@ static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
         TRY(check_understood(query_run, &page));
         TRY(keep_page(query_run, &scratch, &page, &items));
         TRY(doc_object_set(&page, &scratch, KEY_BYTES(HistoryResult.items), doc_null()));
-        TRY(doc_copy(&page, tree.arena, out_answer));
+        TRY(doc_copy(&page, tree.arena, &page));
+        coverage_notes_merge(&tree, &earlier, &page);
+        *out_answer = earlier = page;
         if (question->request.range) { /* All pages must cover the same range. */
             question->request.to = text_format(
                 tree.arena, "%lld", (long long)GET_INT(out_answer, HistoryResult.range.to));
@@ -331,7 +334,10 @@ static enum err find_patch(
 {
     const struct doc *items = GET(answer, DiffResult.items);
 
-    if (tree_count(items) != 1) {
+    if (tree_count(items) == 0) {
+        return error_set(error, ERR_INVALID, "no differences were found, so there is no patch");
+    }
+    if (tree_count(items) > 1) {
         return error_set(error, ERR_INVALID,
             "%u objects differ, but a patch applies to one: give TYPE/NAME", tree_count(items));
     }
@@ -442,6 +448,10 @@ static enum err query_readable(struct query_run *query_run, bool is_live, struct
         SET_FIELD(&tree, out_answer, HistoryResult.items, *GET(&narrow, HistoryResult.items));
         SET_FIELD(&tree, out_answer, HistoryResult.complete,
             doc_bool(GET_BOOL(&narrow, HistoryResult.complete)));
+        if (HAS(&narrow, HistoryResult.coverage)) {
+            SET_FIELD(
+                &tree, out_answer, HistoryResult.coverage, *GET(&narrow, HistoryResult.coverage));
+        }
     }
     TRY(err);
     return tree.err;
@@ -471,7 +481,9 @@ static enum err run_query(
     }
     pager_start(); /* Not earlier: kubectl may ask the user to log in. */
     TRY(write_result(query_run, &answer, on_answered, out));
-    if (query_run->arguments->output == NULL || is_format(query_run->arguments, "csv")) {
+    if (is_format(query_run->arguments, "json-patch") || is_format(query_run->arguments, "plan")) {
+        coverage_notes_print_answer(&answer);
+    } else if (query_run->arguments->output == NULL && !is_audit(query_run->question.verb)) {
         history_command_print_notes(&query_run->question, &answer);
     }
     if (query_run->question.request.revision != 0 && GET_COUNT(&answer, HistoryResult.items) == 0) {

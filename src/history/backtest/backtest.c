@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "history/coverage/coverage.h"
 #include "history/replay/entries/command_body.h"
 #include "history/replay/entries/redacted.h"
 #include "history/replay/replay.h"
@@ -251,8 +252,11 @@ static enum err on_change(
     change.revision = logged->revision;
     change.before = logged->before;
     change.after = logged->after;
-    if (!is_selected(state, logged, &key) ||
-        !backtest_request_is(&change, &state->changes, index) ||
+    if (!is_selected(state, logged, &key)) {
+        return ERR_OK;
+    }
+    coverage_check_change(history_query->coverage, &change);
+    if (!backtest_request_is(&change, &state->changes, index) ||
         redacted_is(change.after != NULL ? change.after : change.before) ||
         (change.before != NULL && redacted_is_partial(change.before)) ||
         (history_query->is_allowed != NULL &&

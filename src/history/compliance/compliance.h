@@ -7,11 +7,12 @@
  * Thread   as for point-in-time reads (history/replay/past.h).
  * Limit    COMPLIANCE_ROWS_MAX rows, and QUERY_HISTORY_MAX changes.
  * Promise  a result beyond a limit is an error, and is never cut short. A result states in
- *          "omitted" what the query could not see.
+ *          "omitted" what it leaves out by design.
  */
 #ifndef HISTORY_COMPLIANCE_COMPLIANCE_H
 #define HISTORY_COMPLIANCE_COMPLIANCE_H
 
+#include "history/coverage/coverage.h"
 #include "history/query/query_question.h"
 #include "writer/view_rbac.h"
 
@@ -25,15 +26,13 @@ MUST_USE enum err compliance_read_action(const struct query_question *question,
  * digest may be abbreviated. A repository without a registry matches the end of any path. */
 bool compliance_image_matches(struct bytes wanted, struct bytes reference);
 
-/* Run a query with the verb QUERY_WHO_CAN, QUERY_READS, QUERY_IMAGES or QUERY_CHANGES. ERR_INVALID
- * and ERR_TOO_BIG come with a message; other errors as past_changes(). */
+/*
+ * Run a query with the verb QUERY_WHO_CAN, QUERY_READS, QUERY_IMAGES or QUERY_CHANGES. It tells the
+ * query's coverage what it could not see, and uses that arena. ERR_INVALID, ERR_NOT_FOUND,
+ * ERR_FORBIDDEN and ERR_TOO_BIG come with a message; other errors as past_changes().
+ */
 MUST_USE enum err compliance_run(const struct query_question *question,
-    const struct history_query *history_query, const struct query_subject *subject, uint64_t now_ms,
-    struct arena *arena, struct doc *out_result, struct error *error);
-
-/* Add "omitted" and "restricted" to the `answer` of another query, if the user may not list all of
- * its subject since the revision `from`, or now if that is 0. ERR_TOO_BIG, ERR_NO_MEMORY. */
-MUST_USE enum err compliance_describe_access(const struct history_query *history_query,
-    const struct query_subject *subject, uint64_t from, struct arena *arena, struct doc *answer);
+    const struct history_query *history_query, const struct query_subject *subject,
+    const struct coverage_period *period, struct doc *out_result, struct error *error);
 
 #endif

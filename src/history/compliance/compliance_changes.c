@@ -218,7 +218,7 @@ static enum err on_change(void *data, const struct past_change *change)
     }
     is_omitted = is_excepted(compliance, &author) || omit_released(search, change, &author);
     if (!is_omitted || change->is_redacted) {
-        compliance_check_change(compliance, change);
+        coverage_check_change(compliance->query->coverage, change);
     }
     search->unverified += !author.is_verified && !author.is_automatic;
     if (is_omitted) {
@@ -247,14 +247,15 @@ static void describe_releases(const struct search *search)
     for (uint32_t i = 0; i < search->released.count; i++) {
         const struct doc_member *author = &search->released.members[i];
 
-        compliance_omit(compliance, "filter",
-            tree_format(tree, "writes that belong to releases by %.*s are omitted: %lld",
+        compliance_note(compliance, "filter",
+            text_format(tree->arena, "writes that belong to releases by %.*s are omitted: %lld",
                 TEXT_OF(doc_key(author)), (long long)author->value.integer));
     }
     if (compliance->question->request.except_releases.size > 0 && search->unverified > 0) {
-        compliance_omit(compliance, "filter",
-            doc_text("a change that matches no audit event is listed even if it seems to belong to "
-                     "a release, because anybody can set labels and field managers"));
+        compliance_note(compliance, "filter",
+            bytes_of_string(
+                "a change that matches no audit event is listed even if it seems to belong to "
+                "a release, because anybody can set labels and field managers"));
     }
 }
 
@@ -265,8 +266,8 @@ static void describe_filters(const struct search *search)
     struct tree *tree = &compliance->tree;
 
     if (search->unverified > 0) {
-        compliance_omit(compliance, "mirror",
-            tree_format(tree,
+        coverage_add(compliance->query->coverage, COVERAGE_MIRROR,
+            text_format(tree->arena,
                 "changes that match no audit event of the source: %llu. Their user is a field "
                 "manager, which clients name themselves, or unknown",
                 (unsigned long long)search->unverified));
@@ -274,27 +275,28 @@ static void describe_filters(const struct search *search)
     describe_releases(search);
     if (except.size + compliance->question->request.except_releases.size > 0 &&
         !(compliance->query->flags & QUERY_ACTORS)) {
-        compliance_omit(compliance, "permissions",
-            tree_format(tree,
+        coverage_add(compliance->query->coverage, COVERAGE_PERMISSIONS,
+            text_format(tree->arena,
                 "without get on /record/actors, %s matches no groups and no changes "
                 "under impersonation",
                 except.size > 0 ? "--not-by" : "--not-released-by"));
     }
     if (except.size > 0) {
-        compliance_omit(compliance, "filter",
-            tree_format(tree, "changes by %.*s are omitted", TEXT_OF(except)));
+        compliance_note(compliance, "filter",
+            text_format(tree->arena, "changes by %.*s are omitted", TEXT_OF(except)));
     }
     if (compliance->query->flags & QUERY_ALL) {
         return;
     }
-    compliance_omit(compliance, "filter",
-        doc_text("without --all, these are omitted: status updates, changes by nodes and "
-                 "built-in controllers, and the Events and Leases of programs"));
+    compliance_note(compliance, "filter",
+        bytes_of_string("without --all, these are omitted: status updates, changes by nodes and "
+                        "built-in controllers, and the Events and Leases of programs"));
     if (compliance->query->types != NULL && view_is_mirror(compliance->query->types)) {
-        compliance_omit(compliance, "filter",
-            doc_text("a change that matches no audit event counts as a controller's if it has the "
-                     "field manager of one, or if it deletes a Pod, ReplicaSet, Job, "
-                     "ControllerRevision or EndpointSlice that has a controller"));
+        compliance_note(compliance, "filter",
+            bytes_of_string(
+                "a change that matches no audit event counts as a controller's if it has the "
+                "field manager of one, or if it deletes a Pod, ReplicaSet, Job, "
+                "ControllerRevision or EndpointSlice that has a controller"));
     }
 }
 

@@ -417,7 +417,7 @@ static void record(struct search *search, struct object *object, bool exists)
 {
     const int kind = kind_of(object);
 
-    compliance_check_object(search->compliance, object);
+    coverage_check_object(search->compliance->query->coverage, object);
     object_unref(exists ? object_map_put(&search->objects[kind], object_ref(object))
                         : object_map_delete(&search->objects[kind], object_key_encoded(object)));
     if (kind == CLUSTER_ROLES) {
@@ -436,9 +436,11 @@ static struct doc author_of(
 {
     struct doc who = query_deletion_author(search->compliance->query, work, change);
 
+    (void)doc_object_remove(&who, KEY_BYTES(Author.before));
+    (void)doc_object_remove(&who, KEY_BYTES(Author.beforeTime));
     SET_FIELD(work, &who, Author.revision, doc_uint(change->revision));
     SET_FIELD(work, &who, Author.entry, doc_uint(change->index));
-    SET_FIELD(work, &who, Author.time, compliance_time(work, change->header->time_ms));
+    SET_FIELD(work, &who, Author.time, coverage_time(work, change->header->time_ms));
     return who;
 }
 
@@ -522,9 +524,10 @@ enum err compliance_find_grants(struct compliance *compliance, struct error *err
     map_init(&search.grants, compliance->seed, COMPLIANCE_ROWS_MAX);
     map_init(&search.bindings, compliance->seed, MAP_COUNT_MAX);
     err = replay(&search);
-    compliance_omit(compliance, "scope",
-        doc_text("only RBAC is covered: not node authorization, authorization webhooks or the "
-                 "members of groups"));
+    compliance_note(compliance, "scope",
+        bytes_of_string(
+            "only RBAC is covered: not node authorization, authorization webhooks or the "
+            "members of groups"));
     for (int i = 0; i < KINDS; i++) {
         object_map_deinit(&search.objects[i]);
     }

@@ -203,7 +203,7 @@ static enum err record_pod(struct search *search, struct object *object, struct 
     if (object == NULL) {
         return ERR_OK;
     }
-    compliance_check_object(search->compliance, object);
+    coverage_check_object(search->compliance->query->coverage, object);
     if (!mentions(object, word) ||
         (!mentions(object, bytes_of_string("running")) &&
             !mentions(object, bytes_of_string("startedAt"))) ||
@@ -229,7 +229,7 @@ static enum err on_change(void *data, const struct past_change *change)
     struct doc now;
 
     arena_reset(&search->scratch);
-    now = compliance_time(&work, change->header->time_ms);
+    now = coverage_time(&work, change->header->time_ms);
     TRY(work.err);
     TRY(record_pod(search, change->before, doc_bytes(&now)));
     return record_pod(search, change->after, bytes_of(NULL, 0));
@@ -239,7 +239,7 @@ static enum err on_change(void *data, const struct past_change *change)
 static void collect(struct search *search)
 {
     struct compliance *compliance = search->compliance;
-    const struct doc from = compliance_time(&compliance->tree,
+    const struct doc from = coverage_time(&compliance->tree,
         compliance->question->request.from.size > 0 ? compliance->from.time_ms : 0);
     uint32_t cursor = 0;
     struct bytes key;
@@ -274,12 +274,13 @@ enum err compliance_find_images(struct compliance *compliance)
         err = compliance_walk(compliance, scope, on_change, &search);
     }
     collect(&search);
-    compliance_omit(compliance, "scope",
-        doc_text("only containers that nodes reported as started in a pod's status are covered"));
+    compliance_note(compliance, "scope",
+        bytes_of_string(
+            "only containers that nodes reported as started in a pod's status are covered"));
     if (names_registry(compliance->question->request.image) &&
         split(compliance->question->request.image).digest.size == 0) {
-        compliance_omit(compliance, "filter",
-            doc_text(
+        compliance_note(compliance, "filter",
+            bytes_of_string(
                 "copies in other registries are omitted: to find them, leave the registry out"));
     }
     map_deinit(&search.items);

@@ -1,15 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How all reports read the log. */
+/* What all reports share: how they read the log, and their notes. */
 #include "history/compliance/compliance_impl.h"
 
-#include "base/timestamp.h"
-
-struct doc compliance_time(struct tree *tree, uint64_t time_ms)
+void compliance_note(struct compliance *compliance, const char *reason, struct bytes message)
 {
-    char text[TIMESTAMP_SIZE + 1];
-
-    timestamp_write(time_ms < TIMESTAMP_MS_MAX ? time_ms : TIMESTAMP_MS_MAX, text);
-    return tree_copy_text(tree, bytes_of_string(text));
+    tree_append(&compliance->tree, &compliance->notes,
+        coverage_omission(&compliance->tree, reason, message));
 }
 
 bool compliance_may_read(const struct compliance *compliance, struct object *object)

@@ -18,7 +18,7 @@ struct search {
     struct arena scratch;        /* Reset for each record. */
     struct object_key_bytes key; /* Stands for the subject in permission checks. */
     uint64_t after;              /* The search starts after this entry. */
-    uint64_t created; /* The entry that created the named Secret; 0 if it is not known. */
+    uint64_t created; /* The entry that created the named Secret in the period; else 0. */
 };
 
 static bool overlaps(struct bytes wanted, struct bytes recorded)
@@ -97,6 +97,10 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     if (record.type == DOC_NULL && !(compliance->query->flags & QUERY_ACTORS)) {
         return ERR_OK;
     }
+    if (record.type == DOC_NULL) {
+        coverage_add(compliance->query->coverage, COVERAGE_ERASED,
+            bytes_of_string("a record was erased from the log, and may have been such a read"));
+    }
     return add_item(compliance, &change, &record);
 }
 
@@ -137,24 +141,22 @@ static enum err on_secret_changed(void *data, const struct past_change *change)
 static enum err find_start(struct search *search)
 {
     const struct compliance *compliance = search->compliance;
-    const struct past_log *log = compliance->query->log;
+    struct coverage *coverage = compliance->query->coverage;
     const uint64_t from_ms = compliance->from.time_ms;
-    const struct past_walk walk = {.scope = compliance->subject->scope,
-        .on_change = on_secret_changed,
-        .on_partial = past_use_known_fields,
-        .data = search};
-    struct past_point start = {0};
-    enum err err = from_ms > WATCH_MS
-                       ? past_find(log, &(struct when){.time_ms = from_ms - WATCH_MS}, &start)
-                       : ERR_GONE;
+    const struct when watches = {.time_ms = from_ms > WATCH_MS ? from_ms - WATCH_MS : 0};
+    struct coverage_period wider;
+    enum err err;
 
-    if (err == ERR_GONE) {
-        err = past_oldest(log, &start);
+    TRY(coverage_find_period(coverage, &watches, NULL, &wider));
+    if (wider.starts_earlier && coverage_list(coverage, COVERAGE_RETENTION).count == 0) {
+        coverage_add_earlier(coverage, "the watches that began in the hour before the period are ");
     }
-    search->after = start.index < compliance->from.index ? start.index : compliance->from.index;
-    if (err == ERR_OK && compliance->subject->name.size > 0) {
-        err = past_changes(log, &walk);
+    search->after =
+        wider.from.index < compliance->from.index ? wider.from.index : compliance->from.index;
+    if (compliance->subject->name.size == 0) {
+        return ERR_OK;
     }
+    err = compliance_walk(compliance, &compliance->subject->scope, on_secret_changed, search);
     return err == ERR_EXISTS ? ERR_OK : err;
 }
 
@@ -196,17 +198,19 @@ static void describe_scope(struct compliance *compliance)
     const struct history_query *query = compliance->query;
 
     if (query->types != NULL && view_is_mirror(query->types)) {
-        compliance_omit(compliance, "mirror",
-            doc_text("a mirror does not know who read Secrets in its source cluster: see that "
-                     "cluster's audit log"));
+        coverage_add(compliance->query->coverage, COVERAGE_MIRROR,
+            bytes_of_string(
+                "a mirror does not know who read Secrets in its source cluster: see that "
+                "cluster's audit log"));
     }
     if (!(query->flags & QUERY_ACTORS)) {
-        compliance_omit(compliance, "permissions",
-            doc_text("without get on /record/actors, impersonators, addresses and erased records "
-                     "are omitted"));
+        coverage_add(compliance->query->coverage, COVERAGE_PERMISSIONS,
+            bytes_of_string(
+                "without get on /record/actors, impersonators, addresses and erased records "
+                "are omitted"));
     }
     for (size_t i = 0; i < sizeof notes / sizeof notes[0]; i++) {
-        compliance_omit(compliance, "scope", doc_text(notes[i]));
+        compliance_note(compliance, "scope", bytes_of_string(notes[i]));
     }
 }
 

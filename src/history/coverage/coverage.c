@@ -150,12 +150,11 @@ static bool lacks_data(const struct object *object)
     return object != NULL && redacted_is(object);
 }
 
-void coverage_check_object(struct coverage *coverage, struct object *object)
+void coverage_check_object(struct coverage *coverage, const struct object *object)
 {
     if (coverage != NULL && lacks_data(object)) {
         add_erased(coverage, &(struct past_change){.key = object_key_encoded(object),
-                                 .revision = object_revision(object),
-                                 .after = object});
+                                 .revision = object_revision(object)});
     }
 }
 
@@ -219,10 +218,10 @@ enum err coverage_write(struct coverage *coverage, struct doc *answer)
     return tree->err;
 }
 
-enum err coverage_fail_absent(
-    struct coverage *coverage, unsigned reasons, struct bytes what, struct error *error)
+enum err coverage_fail_absent(struct coverage *coverage, struct bytes what, struct error *error)
 {
-    const struct doc missing = coverage_list(coverage, reasons);
+    const struct doc missing =
+        coverage_list(coverage, COVERAGE_RETENTION | COVERAGE_MIRROR | COVERAGE_RESTORE);
 
     if (missing.count == 0) {
         return error_set(error, ERR_NOT_FOUND, "%.*s", TEXT_OF(what));

@@ -76,7 +76,7 @@ void coverage_add(struct coverage *coverage, enum coverage_reason reason, struct
 void coverage_add_earlier(struct coverage *coverage, const char *subject);
 
 /* Note erased data in a version, which may be NULL, or in a change that the answer relies on. */
-void coverage_check_object(struct coverage *coverage, struct object *object);
+void coverage_check_object(struct coverage *coverage, const struct object *object);
 void coverage_check_change(struct coverage *coverage, const struct past_change *change);
 
 /* -- Periods (coverage_period.c) --------------------------------------------------------------- */
@@ -85,7 +85,7 @@ void coverage_check_change(struct coverage *coverage, const struct past_change *
 struct coverage_period {
     struct past_point from, to; /* `to.revision` 0: up to now. */
     bool starts_earlier;        /* The question starts before `from`, which is the log's start. */
-    bool ends_at_time;
+    bool starts_at_time, ends_at_time;
 };
 
 /*
@@ -101,6 +101,11 @@ MUST_USE enum err coverage_find_period(const struct coverage *coverage, const st
 MUST_USE enum err coverage_check_period(
     struct coverage *coverage, const struct coverage_period *period);
 
+/* The same for an answer about the net result of the period, in which a restore matters only if it
+ * discarded the state at the end. */
+MUST_USE enum err coverage_check_result(
+    struct coverage *coverage, const struct coverage_period *period);
+
 /* Find the restore that discarded the state at `point`, which past_find() gave for a time or for a
  * revision. Errors as past_log_read(). */
 MUST_USE enum err coverage_find_restore(const struct past_log *log, const struct past_point *point,
@@ -112,13 +117,10 @@ void coverage_add_restore(struct coverage *coverage, const struct coverage_resto
 MUST_USE enum err coverage_check_state(
     struct coverage *coverage, const struct past_point *point, bool is_time);
 
-/* -- Mirrors (coverage_mirror.c). These do nothing on a cluster -------------------------------- */
+/* -- Mirrors (coverage_mirror.c) --------------------------------------------------------------- */
 
-/* State the gaps that overlap the period. */
+/* State the gaps that overlap the period. A cluster has none. */
 void coverage_check_gaps(struct coverage *coverage, const struct coverage_period *period);
-
-/* State the resources of the question that the mirror cannot follow. */
-void coverage_check_resources(struct coverage *coverage);
 
 /* -- Permissions (coverage_access.c) ----------------------------------------------------------- */
 
@@ -134,10 +136,9 @@ struct doc coverage_list(struct coverage *coverage, unsigned reasons);
 /* Set "coverage" in `answer`. ERR_TOO_BIG, ERR_NO_MEMORY. */
 MUST_USE enum err coverage_write(struct coverage *coverage, struct doc *answer);
 
-/* Say that `what` did not happen or does not exist. If a part with one of `reasons` is missing, the
- * message says that as well. Returns ERR_NOT_FOUND. */
-enum err coverage_fail_absent(
-    struct coverage *coverage, unsigned reasons, struct bytes what, struct error *error);
+/* Say `what`, that the log lacks something. If a part is missing in which that could lie, the
+ * message names the first. Returns ERR_NOT_FOUND. */
+enum err coverage_fail_absent(struct coverage *coverage, struct bytes what, struct error *error);
 
 /* An Omission. `reason` is not copied. */
 struct doc coverage_omission(struct tree *tree, const char *reason, struct bytes message);

@@ -13,6 +13,9 @@
 void coverage_add_interval(struct coverage *coverage, enum coverage_reason reason,
     struct doc message, uint64_t from_ms, uint64_t to_ms);
 
+/* State the resources of the question that a mirror cannot follow. */
+void coverage_check_resources(struct coverage *coverage);
+
 void coverage_names_add(struct tree *tree, struct coverage_names *names, struct bytes name);
 struct bytes coverage_names_join(struct tree *tree, const struct coverage_names *names);
 

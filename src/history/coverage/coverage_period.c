@@ -14,7 +14,9 @@ static enum err locate(
     const uint64_t now_ms = coverage->question.now_ms;
 
     TRY(past_find(coverage->question.log, when, out_point));
-    if (when->revision == 0) {
+    if (when->revision == 0 && when->time_ms == UINT64_MAX) {
+        out_point->time_ms = out_point->time_ms > now_ms ? out_point->time_ms : now_ms;
+    } else if (when->revision == 0) {
         out_point->time_ms = when->time_ms < now_ms ? when->time_ms : now_ms;
     }
     return ERR_OK;
@@ -33,6 +35,7 @@ enum err coverage_find_period(const struct coverage *coverage, const struct when
             .index = start->index, .revision = start->revision, .time_ms = start->time_ms};
     } else {
         TRY(err);
+        period.starts_at_time = from->revision == 0;
     }
     if (to != NULL) {
         TRY(locate(coverage, to, &period.to));
@@ -188,20 +191,24 @@ static enum err check_restores(struct coverage *coverage, const struct coverage_
     }
     CHECK(object_key_encode(&key, &encoded) == ERR_OK);
     walk.scope.key = object_key_bytes_of(&encoded);
-    if (walk.to == 0 || walk.after < walk.to) {
-        TRY(past_changes(coverage->question.log, &walk));
-    }
-    return walk.to != 0 ? coverage_check_state(coverage, &period->to, period->ends_at_time)
-                        : ERR_OK;
+    return walk.to == 0 || walk.after < walk.to ? past_changes(coverage->question.log, &walk)
+                                                : ERR_OK;
 }
 
 enum err coverage_check_period(struct coverage *coverage, const struct coverage_period *period)
 {
+    TRY(coverage_check_result(coverage, period));
+    return check_restores(coverage, period);
+}
+
+enum err coverage_check_result(struct coverage *coverage, const struct coverage_period *period)
+{
     if (period->starts_earlier) {
         coverage_add_earlier(coverage, "part of the period is ");
     }
-    TRY(check_restores(coverage, period));
     coverage_check_gaps(coverage, period);
     coverage_check_resources(coverage);
-    return ERR_OK;
+    return period->to.revision != 0
+               ? coverage_check_state(coverage, &period->to, period->ends_at_time)
+               : ERR_OK;
 }

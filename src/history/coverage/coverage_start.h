@@ -34,6 +34,12 @@ struct coverage_restore {
     bool is_recovery;
 };
 
+/* What a worker finds out about a past state, for the thread that answers. */
+struct coverage_read {
+    struct coverage_start start;
+    struct coverage_restore restore; /* The one that discarded the requested state, if any. */
+};
+
 /* ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY, ERR_SHUTDOWN. */
 MUST_USE enum err coverage_start_find(const struct past_log *log, struct coverage_start *out_start);
 

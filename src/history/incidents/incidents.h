@@ -36,6 +36,9 @@
 #include "base/error.h"
 #include "history/query/query.h"
 
+/* The subject of the statement about expired history (history/coverage/coverage_start.h). */
+#define INCIDENTS_TRUNCATED "the start or the cause of an incident may be "
+
 #define INCIDENTS_MAX 1000
 #define INCIDENTS_INTERVALS_MAX 250000
 

@@ -5,8 +5,8 @@
 #include "base/doc_msgpack.h"
 #include "base/memory_budget.h"
 #include "base/text.h"
-#include "base/timestamp.h"
 #include "base/try.h"
+#include "history/coverage/coverage.h"
 #include "history/diff/diff_patch.h"
 #include "history/diff/field_hunks.h"
 #include "history/mirror/late_authors.h"
@@ -16,6 +16,7 @@
 #include "history/replay/authors/impersonation.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
+#include "state/incarnation_key.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
@@ -23,14 +24,19 @@
 enum err query_read_types(const struct past_log *log, struct view **out_types)
 {
     struct object_key_range definitions, tombstones, mirrors;
-    const struct past_scope mirror = {.range = &mirrors};
+    struct object_key_bytes incarnation;
+    struct past_scope restore = {0};
+    const struct past_scope mirror = {.range = &mirrors, .also = &restore};
     const struct past_scope deleted = {.range = &tombstones, .also = &mirror};
     const struct past_scope scope = {.range = &definitions, .also = &deleted};
     const struct when now = {.time_ms = UINT64_MAX};
     const struct bytes all = {0};
+    const struct object_key key = incarnation_key();
     struct partial_view types;
     struct past_point point;
 
+    CHECK(object_key_encode(&key, &incarnation) == ERR_OK);
+    restore.key = object_key_bytes_of(&incarnation);
     CHECK(object_key_range_of(bytes_of_string(CRD_GROUP), bytes_of_string(CRD_RESOURCE), all,
               &definitions) == ERR_OK);
     CHECK(object_key_range_of(bytes_of_string(REGISTRY_TOMBSTONE_GROUP),
@@ -199,14 +205,11 @@ struct doc query_author(
 {
     const struct actor *actor = &change->header->actor;
     const struct causes *causes = &change->header->causes;
-    uint64_t time_ms = change->header->time_ms;
-    char time[TIMESTAMP_SIZE + 1];
     struct doc who = doc_object(), annotations;
 
-    timestamp_write(time_ms < TIMESTAMP_MS_MAX ? time_ms : TIMESTAMP_MS_MAX, time);
     SET_FIELD(tree, &who, Author.revision, doc_int((int64_t)change->revision));
     SET_FIELD(tree, &who, Author.entry, doc_int((int64_t)change->index));
-    set_text(tree, &who, KEY_OF(Author.time), bytes_of_string(time));
+    SET_FIELD(tree, &who, Author.time, coverage_time(tree, change->header->time_ms));
     set_text(tree, &who, KEY_OF(Author.user), actor->user);
     set_text(tree, &who, KEY_OF(Author.with), program_of(actor));
     set_text(tree, &who, KEY_OF(Author.reactor), causes->reactor);
@@ -241,6 +244,15 @@ struct doc query_author(
         set_late_author(history_query, tree, change, &who);
     }
     query_releases_name(history_query, tree, change, &who);
+    return who;
+}
+
+struct doc query_unknown_author(struct tree *tree, uint64_t revision, uint64_t time_ms)
+{
+    struct doc who = doc_object();
+
+    SET_FIELD(tree, &who, Author.before, doc_uint(revision + 1));
+    SET_FIELD(tree, &who, Author.beforeTime, coverage_time(tree, time_ms));
     return who;
 }
 

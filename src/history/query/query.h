@@ -38,6 +38,8 @@ struct history_query {
     struct late_authors *late_authors;
     /* Set if authors are to name their release (query_releases.h); else NULL. */
     struct query_releases *releases;
+    /* Told what the result lacks (history/coverage/coverage.h); NULL: nobody is. */
+    struct coverage *coverage;
     /* Decode an object with its secrets decrypted; NULL: objects are used as stored. */
     enum err (*open)(void *data, const struct schema_kind *kind, const struct object *object,
         struct arena *arena, struct doc *out_doc);
@@ -57,6 +59,9 @@ MUST_USE enum err query_read_types(const struct past_log *log, struct view **out
 /* Build the "who" object that describes the author of a change. */
 struct doc query_author(
     const struct history_query *history_query, struct tree *tree, const struct past_change *change);
+
+/* The "who" of a change that is not known, but was made up to `revision` and `time_ms`. */
+struct doc query_unknown_author(struct tree *tree, uint64_t revision, uint64_t time_ms);
 
 /* Describe a key as "group", "resource", "namespace", "name" and "type", which is kubectl's name
  * for the kind, such as "deployment". */

@@ -5,10 +5,12 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "history/coverage/coverage.h"
 #include "history/diff/line_authors.h"
 #include "history/query/endpoint_edits.h"
 #include "history/query/erased_versions.h"
 #include "history/query/query_deletion.h"
+#include "history/query/query_version.h"
 #include "history/replay/entries/redacted.h"
 #include "history/replay/entries/status_delta.h"
 #include "schema/field_merge.h"
@@ -46,6 +48,7 @@ struct blame {
     uint64_t initial; /* The revision at which a mirror first imported the object, or 0. */
     uint64_t erased;  /* The newest revision that involves an erased version, or 0. */
     bool is_at_purge; /* The walk ended at a purged change, which may have set any field. */
+    uint64_t end_ms;  /* The time of `initial`, or else of `erased`. */
     uint64_t seen;    /* Changes so far. */
     uint64_t resume;  /* The revision at which the walk continues with fewer fields, or 0. */
 };
@@ -266,7 +269,9 @@ static enum err on_change(void *data, const struct past_change *change)
     }
     if (blame->erased == 0 && erased_versions_include(change->before, change->after)) {
         blame->erased = change->revision;
+        blame->end_ms = change->header->time_ms;
     }
+    coverage_check_change(blame->history_query->coverage, change);
     if (blame->object == NULL && change->after == NULL) {
         blame->deleted = query_deletion_author(blame->history_query, blame->tree, change);
         return list_fields(blame, change->before);
@@ -281,6 +286,7 @@ static enum err on_change(void *data, const struct past_change *change)
     }
     if (text_is(change->header->actor.method, MIRROR_BY_INITIAL)) {
         blame->initial = change->revision;
+        blame->end_ms = change->header->time_ms;
         TRY(err);
         return ERR_CANCELED;
     }
@@ -355,50 +361,63 @@ static void attribute_managed(struct blame *blame, const struct schema_kind *kin
     }
 }
 
+/* The manager's time is that of its last change to any field. Versions before 0.10.0 did not even
+ * update it for a new value. So it is never the time of this field. */
 static struct doc author_from_manager(
-    struct blame *blame, uint64_t before, const struct doc *manager)
+    struct blame *blame, const struct past_point *latest, const struct doc *manager)
 {
-    struct doc who = doc_object();
+    struct tree *tree = blame->tree;
+    struct doc who = query_unknown_author(tree, latest->revision, latest->time_ms);
 
-    SET_FIELD(
-        blame->tree, &who, Author.before, doc_uint(blame->initial != 0 ? blame->initial : before));
-    if (blame->initial != 0) {
-        SET_FIELD(blame->tree, &who, Author.authorSource,
-            doc_text(manager != NULL ? "fieldManager" : "none"));
-    }
-    SET_TEXT(blame->tree, &who, Author.user, GET_TEXT(manager, ManagedFieldsEntry.manager));
-    SET_TEXT(blame->tree, &who, Author.time, GET_TEXT(manager, ManagedFieldsEntry.time));
+    SET_FIELD(tree, &who, Author.authorSource, doc_text(manager != NULL ? "fieldManager" : "none"));
+    SET_TEXT(tree, &who, Author.user, GET_TEXT(manager, ManagedFieldsEntry.manager));
+    SET_TEXT(tree, &who, Author.managerTime, GET_TEXT(manager, ManagedFieldsEntry.time));
     return who;
+}
+
+/* The latest point at which the fields without an author can have been set. */
+static enum err find_latest(const struct blame *blame, struct past_point *out_point)
+{
+    if (blame->initial == 0 && !blame->is_at_purge) {
+        coverage_add_earlier(
+            blame->history_query->coverage, "the changes that set some fields are ");
+    }
+    if (blame->initial == 0 && blame->erased == 0) {
+        return past_oldest(blame->history_query->log, out_point);
+    }
+    *out_point =
+        (struct past_point){.revision = blame->initial != 0 ? blame->initial - 1 : blame->erased,
+            .time_ms = blame->end_ms};
+    return ERR_OK;
 }
 
 /* Fall back to managedFields for the fields that no retained entry set. */
 static enum err attribute_remaining(struct blame *blame)
 {
     struct tree *tree = blame->tree;
-    struct past_point oldest = {0};
+    struct past_point latest = {0};
     const struct schema_kind *kind;
     const struct doc *managers;
     struct object_key key;
     struct doc object;
 
-    TRY(past_oldest(blame->history_query->log, &oldest));
+    TRY(find_latest(blame, &latest));
     TRY(object_key_decode(object_key_encoded(blame->object), &key));
     kind = registry_kind_of(blame->history_query->types, &key);
     TRY(object_doc_of(blame->object, kind, OBJECT_DOC_AS_WRITTEN, tree->arena, &object));
     query_decrypt(blame->history_query, kind, blame->object, tree->arena, &object);
     blame->seen++;
-    oldest.revision = blame->erased != 0 ? blame->erased + 1 : oldest.revision;
     managers = GET(&object, Object.metadata.managedFields);
     for (uint32_t i = tree_count(managers);
          i > 0 && managers->type == DOC_ARRAY && blame->pending > 0; i--) {
         const struct doc *manager = &managers->elements[i - 1];
         attribute_managed(
-            blame, kind, &object, manager, author_from_manager(blame, oldest.revision, manager));
+            blame, kind, &object, manager, author_from_manager(blame, &latest, manager));
     }
     for (uint32_t i = 0; i < blame->fields.count; i++) {
         if (blame->authors[i].oldest == NULL) {
-            attribute(blame, &blame->fields.fields[i], NULL,
-                author_from_manager(blame, oldest.revision, NULL));
+            attribute(
+                blame, &blame->fields.fields[i], NULL, author_from_manager(blame, &latest, NULL));
         }
     }
     return tree->err;
@@ -407,25 +426,12 @@ static enum err attribute_remaining(struct blame *blame)
 /* -- The result -------------------------------------------------------------------------------- */
 
 /* Load the object from the state if no retained entry has changed it. */
-static enum err find_unchanged(struct blame *blame, const struct past_scope *scope, uint64_t to)
+static enum err find_unchanged(struct blame *blame, struct bytes key, uint64_t to)
 {
-    AUTO(partial_view_deinit) struct partial_view view = {0};
-    const struct when when = {.revision = to, .time_ms = UINT64_MAX};
-    struct past_point point;
-    struct object_key key;
-    struct object *object;
+    AUTO(object_release) struct object *object = NULL;
 
-    TRY(object_key_decode(scope->key, &key));
-    TRY(past_view(blame->history_query->log, &when, scope, &view, &point));
-    object = registry_kind_of(blame->history_query->types, &key) == NULL
-                 ? NULL
-                 : view_get(view.known, &key);
-    if (object == NULL ||
-        !endpoint_edits_is_visible(blame->history_query,
-            &(struct past_change){
-                .key = scope->key, .revision = object_revision(object), .after = object})) {
-        return ERR_NOT_FOUND;
-    }
+    TRY(query_version_find(blame->history_query, key, to, &object));
+    coverage_check_object(blame->history_query->coverage, object);
     return list_fields(blame, object);
 }
 
@@ -502,7 +508,7 @@ enum err query_blame_run(const struct history_query *history_query, struct bytes
             ? ERR_OK
             : err);
     if (blame.object == NULL) {
-        TRY(find_unchanged(&blame, &walk.scope, to));
+        TRY(find_unchanged(&blame, key, to));
     }
     if (blame.pending > 0) {
         TRY(attribute_remaining(&blame));

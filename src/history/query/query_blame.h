@@ -8,9 +8,9 @@
  * A text or a list without keys also has "lines", with the author of each line or item.
  *
  * If an admission webhook or policy set the field, "who" also has "webhook" or "policy": its name.
- * For a field that was set before the oldest retained entry, "who" has "before" (that entry's
- * revision), and "user" and "time" from managedFields. A deleted object is shown as it last was,
- * and "deleted" says who deleted it.
+ * For a field that was set before the oldest retained entry, "who" has the bounds "before" and
+ * "beforeTime", and its field manager as "user". A deleted object is shown as it last was, and
+ * "deleted" says who deleted it.
  */
 #ifndef HISTORY_QUERY_QUERY_BLAME_H
 #define HISTORY_QUERY_QUERY_BLAME_H

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/query/query_deletion.h"
 
+#include "history/coverage/coverage.h"
 #include "state/object_peek.h"
 
 struct search {
@@ -40,6 +41,7 @@ static enum err on_change(void *data, const struct past_change *change)
 struct doc query_deletion_author(
     const struct history_query *history_query, struct tree *tree, const struct past_change *change)
 {
+    struct coverage *coverage = history_query->coverage;
     struct search search = {.history_query = history_query, .tree = tree, .who = doc_null()};
     const struct past_walk walk = {.scope = {.key = change->key},
         .to = change->revision,
@@ -51,6 +53,11 @@ struct doc query_deletion_author(
 
     if (!search.is_over && tree->err == ERR_OK) {
         tree->err = err;
+    }
+    if (query_deletion_ends(change) && !search.is_over && coverage != NULL &&
+        coverage->start.is_truncated) {
+        coverage_add_earlier(coverage, "the request that deleted an object is ");
+        return query_unknown_author(tree, coverage->start.revision, coverage->start.time_ms);
     }
     return search.who.type != DOC_NULL ? search.who : query_author(history_query, tree, change);
 }

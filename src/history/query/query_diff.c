@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "base/try.h"
+#include "history/coverage/coverage.h"
 #include "history/diff/field_hunks.h"
 #include "history/query/endpoint_edits.h"
 #include "history/query/erased_versions.h"
@@ -112,6 +113,8 @@ static enum err compare(struct comparison *comparison, struct bytes key)
         return ERR_OK;
     }
     CHECK(comparison->count < comparison->seen.count);
+    coverage_check_object(comparison->history_query->coverage, then);
+    coverage_check_object(comparison->history_query->coverage, now);
     *item = (struct item){.key = key,
         .authors.diff = &item->diff,
         .who = doc_null(),
@@ -189,6 +192,7 @@ static enum err attribute(void *data, const struct past_change *change)
     if (item == NULL || !item->is_pending || !is_selected(query, change)) {
         return ERR_OK;
     }
+    coverage_check_change(query->coverage, change);
     is_new = object_map_get(&comparison->then, item->key) == NULL;
     is_gone = object_map_get(&comparison->now, item->key) == NULL;
     if (!is_new && !is_gone && item->diff.count == 0) {

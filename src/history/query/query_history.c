@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "base/try.h"
+#include "history/coverage/coverage.h"
 #include "history/mirror/late_authors.h"
 #include "history/query/change_search.h"
 #include "history/query/endpoint_edits.h"
@@ -136,6 +137,7 @@ static enum err add_change(struct history_listing *listing, const struct past_ch
         return listing->tree->err;
     }
     if (!is_selected(listing, change)) {
+        coverage_check_change(listing->history_query->coverage, change);
         listing->skips_erased |= erased_versions_include(change->before, change->after);
         return listing->tree->err;
     }
@@ -150,6 +152,7 @@ static enum err add_change(struct history_listing *listing, const struct past_ch
     }
     TRY(query_describe(listing->history_query, listing->tree, &listing->scratch, change, &item));
     if (item.type != DOC_NULL && query_history_has_room(listing, change)) {
+        coverage_check_change(listing->history_query->coverage, change);
         tree_append(listing->tree, &listing->items, item);
     }
     return listing->tree->err;

@@ -7,6 +7,7 @@
 
 #include "base/auto.h"
 #include "base/try.h"
+#include "history/coverage/coverage.h"
 #include "history/query/query_renames.h"
 #include "history/releases/release_summary.h"
 #include "schema/history/history_field.h"
@@ -114,6 +115,7 @@ enum err query_history_add_to_release(struct history_listing *listing,
     if (row == NULL || item.type == DOC_NULL) {
         return ERR_OK;
     }
+    coverage_check_change(query.coverage, change);
     if (membership.role != RELEASE_HOOK && query_renames_may_involve(&work, &item)) {
         err = doc_copy(&item, listing->tree->arena, &item);
         tree_append(listing->tree, &row->deferred, item);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "history/query/query_question.h"
+#include "history/query/query_question_impl.h"
 
 #include "base/auto.h"
 #include "base/text.h"
@@ -19,7 +19,6 @@
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
-#include "state/when.h"
 
 static const char *const verbs[] = {[QUERY_HISTORY] = "history",
     [QUERY_DIFF] = "diff",
@@ -187,31 +186,6 @@ enum err query_question_resolve(const struct query_question *question, const str
 
 /* -- Running the query ------------------------------------------------------------------------- */
 
-/* Resolve a time or revision in `text` to a revision; 0 if `text` is empty. */
-static enum err find_revision(const struct history_query *history_query, struct bytes text,
-    uint64_t now_ms, uint64_t *out_revision, struct error *error)
-{
-    struct past_point point = {0};
-    struct when when;
-    enum err err;
-
-    if (text.size == 0) {
-        *out_revision = 0;
-        return ERR_OK;
-    }
-    if (when_parse(text, now_ms, &when) != ERR_OK) {
-        return error_set(error, ERR_INVALID,
-            "\"%.*s\": expected a revision, a timestamp such as 2026-01-02T03:04:05Z, or a "
-            "relative time such as -15m",
-            TEXT_OF(text));
-    }
-    err = past_find(history_query->log, &when, &point);
-    *out_revision = point.revision;
-    return err == ERR_NOT_FOUND
-               ? error_set(error, err, "revision %.*s does not exist yet", TEXT_OF(text))
-               : err;
-}
-
 static uint32_t limit_of(const struct query_question *question)
 {
     const uint64_t limit = question->request.limit;
@@ -219,82 +193,48 @@ static uint32_t limit_of(const struct query_question *question)
     return limit > 0 && limit < QUERY_HISTORY_MAX ? (uint32_t)limit : QUERY_HISTORY_MAX;
 }
 
-/* `from` is 0 for the oldest retained write. */
-static enum err run_backtest(const struct query_question *question,
-    const struct history_query *history_query, uint64_t from, struct arena *arena,
-    struct doc *out_result, struct error *error)
+static enum err run_backtest(const struct question_run *run, struct doc *out_result)
 {
-    struct backtest backtest = {.objects = question->objects,
-        .namespace = question->request.namespace,
-        .count_max = limit_of(question)};
+    const struct backtest backtest = {.objects = run->question->objects,
+        .namespace = run->question->request.namespace,
+        .from = run->period.from,
+        .count_max = limit_of(run->question)};
 
-    TRY(from == 0
-            ? past_oldest(history_query->log, &backtest.from)
-            : past_find(history_query->log, &(struct when){.revision = from}, &backtest.from));
-    return backtest_run(history_query, &backtest, arena, out_result, error);
+    return backtest_run(run->query, &backtest, run->arena, out_result, run->error);
 }
 
-/* Resolve `text`, or `fallback` if it is empty. For a time, the result has the requested time
- * rather than that of the entry. */
-static enum err find_point(const struct history_query *history_query, struct bytes text,
-    const char *fallback, uint64_t now_ms, struct past_point *out_point)
+static enum err read_failure(const struct question_run *run, struct incidents_request *request)
 {
-    struct when when;
-
-    TRY(when_parse(text.size > 0 ? text : bytes_of_string(fallback), now_ms, &when));
-    TRY(past_find(history_query->log, &when, out_point));
-    if (when.revision == 0) {
-        out_point->time_ms = when.time_ms < now_ms ? when.time_ms : now_ms;
-    }
-    return ERR_OK;
-}
-
-static enum err read_failure(struct bytes text, const struct history_query *history_query,
-    uint64_t now_ms, struct incidents_request *request, struct error *error)
-{
+    const struct bytes text = run->question->request.failing_since;
     struct past_point point = {0};
-    uint64_t revision;
-    enum err err;
 
-    TRY(find_revision(history_query, text, now_ms, &revision, error));
     if (text.size == 0) {
         return ERR_OK;
     }
+    TRY(query_question_find_point(run, text, &point));
     if (request->scope.key.size == 0 || request->namespace.size == 0) {
-        return error_set(error, ERR_INVALID,
+        return error_set(run->error, ERR_INVALID,
             "failingSince requires a Service, workload, Ingress or route as TYPE/NAME");
     }
-    err = find_point(history_query, text, "", now_ms, &point);
     request->failing_ms = point.time_ms;
-    return err;
+    return ERR_OK;
 }
 
-static enum err run_incidents(const struct query_question *question,
-    const struct history_query *history_query, const struct query_subject *subject, uint64_t now_ms,
-    struct arena *arena, struct doc *out_result, struct error *error)
+static enum err run_incidents(const struct question_run *run, struct doc *out_result)
 {
-    const struct past_log *log = history_query->log;
-    struct incidents_request request = {.scope = subject->scope,
-        .namespace = subject->namespace,
-        .count_max = limit_of(question),
-        .logs = question->request.logs,
-        .lists_workloads = question->request.workloads == HISTORY_WORKLOADS_TRUE,
-        .lists_health = question->request.workloads == HISTORY_WORKLOADS_HEALTH,
-        .state = history_query->has_state && question->request.to.size == 0 ? history_query->types
-                                                                            : NULL};
-    enum err err;
+    const struct history_request *asked = &run->question->request;
+    struct incidents_request request = {.scope = run->subject.scope,
+        .namespace = run->subject.namespace,
+        .from = run->period.from,
+        .to = run->period.to,
+        .count_max = limit_of(run->question),
+        .logs = asked->logs,
+        .lists_workloads = asked->workloads == HISTORY_WORKLOADS_TRUE,
+        .lists_health = asked->workloads == HISTORY_WORKLOADS_HEALTH,
+        .state = run->query->has_state && asked->to.size == 0 ? run->query->types : NULL};
 
-    TRY(read_failure(question->request.failing_since, history_query, now_ms, &request, error));
-    err = find_point(history_query, question->request.from, "-24h", now_ms, &request.from);
-    TRY(err == ERR_GONE ? past_oldest(log, &request.from) : err);
-    if (question->request.to.size > 0) {
-        TRY(find_point(history_query, question->request.to, "", now_ms, &request.to));
-    } else {
-        TRY(past_find(log, &(struct when){.time_ms = UINT64_MAX}, &request.to));
-        request.to.time_ms = now_ms > request.to.time_ms ? now_ms : request.to.time_ms;
-    }
-    request.from = request.from.index > request.to.index ? request.to : request.from;
-    return incidents_find(history_query, &request, arena, out_result, error);
+    TRY(read_failure(run, &request));
+    return incidents_find(run->query, &request, run->arena, out_result, run->error);
 }
 
 static enum err run_audit_matches(const struct query_question *question,
@@ -319,76 +259,40 @@ static enum err run_audit_matches(const struct query_question *question,
     return doc_object_set(out_result, arena, bytes_of_string("unmatched"), doc_uint(count));
 }
 
-static enum err explain(enum err err, const struct history_query *history_query,
-    const struct query_question *question, struct error *error)
+static enum err explain(enum err err, const struct question_run *run)
 {
-    struct past_point oldest;
+    const struct history_request *request = &run->question->request;
 
-    if (err == ERR_OK || error->code != ERR_OK) {
+    if (err == ERR_OK || run->error->code != ERR_OK) {
         return err;
     }
-    if (err == ERR_GONE && past_oldest(history_query->log, &oldest) == ERR_OK) {
-        return error_set(error, err, "%s: the oldest is revision %llu",
-            past_too_old(history_query->log), (unsigned long long)oldest.revision);
+    if (err == ERR_GONE && run->query->coverage->start.revision != 0) {
+        return coverage_start_fail(&run->query->coverage->start, "", run->error);
     }
-    if (err == ERR_STALE && question->request.patch == HISTORY_PATCH_PLAN) {
-        return error_set(error, ERR_INVALID,
+    if (err == ERR_STALE && request->patch == HISTORY_PATCH_PLAN) {
+        return error_set(run->error, ERR_INVALID,
             "a purge has erased a part of a changed object, so a plan would be wrong");
     }
     if (err == ERR_NOT_FOUND) {
-        return error_set(error, err, "the retained history has no record of %.*s/%.*s",
-            TEXT_OF(question->request.type), TEXT_OF(question->request.name));
+        return query_question_fail_absent(run,
+            text_format(run->arena, "the retained history has no record of %.*s/%.*s",
+                TEXT_OF(request->type), TEXT_OF(request->name)),
+            run->error);
     }
     return err == ERR_FORBIDDEN
-               ? error_set(error, err,
+               ? error_set(run->error, err,
                      "the result contains Secret values: request them with --show-secrets")
-               : error_set(error, err, "%s", err_text(err));
+               : error_set(run->error, err, "%s", err_text(err));
 }
 
-static enum err find_range(const struct query_question *question, const struct history_query *query,
-    uint64_t now_ms, uint64_t *out_from, uint64_t *out_to, struct error *error)
-{
-    enum err err = find_revision(query, question->request.from, now_ms, out_from, error);
-
-    if (err == ERR_GONE && question->verb >= QUERY_BACKTEST) {
-        *out_from = 0; /* Start at the oldest retained entry instead. */
-    } else if (err != ERR_OK) {
-        return err;
-    }
-    TRY(find_revision(query, question->request.to, now_ms, out_to, error));
-    if (*out_to != 0 && *out_to < *out_from) {
-        return error_set(error, ERR_INVALID, "the end of the range is before its start");
-    }
-    return ERR_OK;
-}
-
-/* Revisions; 0 stands for the oldest and the latest. */
-struct range {
-    uint64_t from, to;
-};
-
-/* Limit the query to its release, and take the range from that. */
-static enum err find_release(const struct query_question *question, struct query_releases *releases,
-    uint64_t *out_from, uint64_t *out_to, struct error *error)
-{
-    struct release_reference reference = {0};
-
-    TRY(parse_release(question, &reference, error));
-    TRY(release_finder_resolve(&releases->finder, &reference, &releases->only, error));
-    *out_from = releases->only->is_truncated ? 0 : releases->only->first - 1;
-    *out_to = releases->only->last;
-    return ERR_OK;
-}
-
-static enum err add_release(const struct history_query *query, const struct query_subject *subject,
-    struct range range, struct arena *arena, struct doc *answer)
+static enum err add_release(const struct question_run *run, struct doc *answer)
 {
     const struct query_history history = {
-        .scope = subject->scope, .after = range.from, .to = range.to};
+        .scope = run->subject.scope, .after = run->after, .to = run->to};
     struct doc release = doc_null();
 
-    TRY(query_history_describe_release(query, &history, arena, &release));
-    return doc_object_set(answer, arena, KEY_BYTES(RangeResult.release), release);
+    TRY(query_history_describe_release(run->query, &history, run->arena, &release));
+    return doc_object_set(answer, run->arena, KEY_BYTES(RangeResult.release), release);
 }
 
 static unsigned flags_of(const struct query_question *question)
@@ -401,94 +305,39 @@ static unsigned flags_of(const struct query_question *question)
     return flags;
 }
 
-static void add_omission(
-    struct tree *tree, struct doc *answer, const char *reason, const char *message)
+static enum err run_verb(const struct question_run *run, struct doc *out_result)
 {
-    const struct doc *earlier = GET(answer, HistoryResult.omitted);
-    struct doc omitted = earlier != NULL ? *earlier : doc_array(), omission = doc_object();
+    const struct query_question *question = run->question;
+    const struct history_query *query = run->query;
+    const struct past_scope *scope = &run->subject.scope;
 
-    SET_FIELD(tree, &omission, Omission.reason, doc_text(reason));
-    SET_FIELD(tree, &omission, Omission.message, doc_text(message));
-    tree_append(tree, &omitted, omission);
-    SET_FIELD(tree, answer, HistoryResult.omitted, omitted);
-}
-
-static bool has_erased(const struct doc *answer)
-{
-    FOR_EACH (item, field_get(answer, HAS(answer, WhyResult.steps) ? FIELD(WhyResult.steps)
-                                                                   : FIELD(HistoryResult.items))) {
-        if (GET_BOOL(item, Change.erased)) {
-            return true;
-        }
-    }
-    return GET_BOOL(answer, HistoryResult.erased);
-}
-
-/* Say why an answer may have fewer items than the user expects. */
-static enum err add_caveats(const struct history_query *query,
-    const struct query_question *question, const struct query_subject *subject, uint64_t from,
-    uint64_t now_ms, struct arena *arena, struct doc *answer)
-{
-    const enum query_verb verb = question->verb;
-    const bool is_range = verb == QUERY_HISTORY || verb == QUERY_DIFF;
-    struct tree tree = {.arena = arena};
-    struct when start;
-    enum err err = ERR_OK;
-
-    if ((verb == QUERY_HISTORY && question->request.release.size == 0) || verb == QUERY_INCIDENTS) {
-        err = query_question_check_subject(query, verb, subject, arena, answer);
-    }
-    if (err == ERR_OK && (is_range || verb == QUERY_BACKTEST)) {
-        err = compliance_describe_access(query, subject, from, arena, answer);
-    }
-    if ((is_range || verb == QUERY_BLAME || verb == QUERY_WHY) && has_erased(answer)) {
-        add_omission(&tree, answer, "erased",
-            "data was erased from the log, so fields may be missing and authors may be wrong");
-    }
-    if (is_range && question->request.from.size > 0 &&
-        when_parse(question->request.from, now_ms, &start) == ERR_OK && start.revision == 0 &&
-        start.time_ms > now_ms) {
-        add_omission(&tree, answer, "future", "the start time is in the future");
-    }
-    TRY(err);
-    return tree.err;
-}
-
-static enum err run_verb(const struct query_question *question, const struct history_query *query,
-    const struct query_subject *subject, struct range range, uint64_t now_ms, struct arena *arena,
-    struct doc *out_result, struct error *error)
-{
     switch (question->verb) {
     case QUERY_HISTORY:
-        return query_question_run_history(question, query,
-            &(struct query_history){.scope = subject->scope,
-                .after = range.from,
-                .to = range.to,
-                .count_max = limit_of(question)},
-            arena, out_result, error);
+        return query_question_run_history(run, limit_of(question), out_result);
     case QUERY_DIFF:
         return query_diff_run(query,
-            &(struct query_diff){.scope = subject->scope,
-                .after = range.from,
-                .to = range.to,
+            &(struct query_diff){.scope = *scope,
+                .after = run->after,
+                .to = run->to,
                 .has_patch = question->request.patch == HISTORY_PATCH_TRUE,
                 .is_plan = question->request.patch == HISTORY_PATCH_PLAN},
-            arena, out_result);
+            run->arena, out_result);
     case QUERY_BLAME:
-        return query_blame_run(query, subject->scope.key, range.to, arena, out_result);
+        return query_blame_run(query, scope->key, run->to, run->arena, out_result);
     case QUERY_WHY:
-        return query_why_run(query, subject->scope.key, range.to, arena, out_result);
+        return query_why_run(query, scope->key, run->to, run->arena, out_result);
     case QUERY_BACKTEST:
-        return run_backtest(question, query, range.from, arena, out_result, error);
+        return run_backtest(run, out_result);
     case QUERY_INCIDENTS:
-        return run_incidents(question, query, subject, now_ms, arena, out_result, error);
+        return run_incidents(run, out_result);
     case QUERY_WHO_CAN:
     case QUERY_IMAGES:
     case QUERY_CHANGES:
     case QUERY_READS:
-        return compliance_run(question, query, subject, now_ms, arena, out_result, error);
+        return compliance_run(question, query, &run->subject, &run->period, out_result, run->error);
     case QUERY_AUDIT_MATCHES:
-        return run_audit_matches(question, query, now_ms, arena, out_result);
+        return run_audit_matches(
+            question, query, query->coverage->question.now_ms, run->arena, out_result);
     case QUERY_VERBS:
         break;
     }
@@ -506,7 +355,26 @@ static bool needs_releases(const struct query_question *question)
            question->verb == QUERY_CHANGES;
 }
 
-static enum err run_query(const struct query_question *question,
+static enum err answer_question(struct question_run *run, struct doc *out_result)
+{
+    const struct query_releases *releases = run->query->releases;
+    struct release_reference reference = {0};
+
+    if (run->question->request.release.size > 0) {
+        TRY(parse_release(run->question, &reference, run->error));
+        TRY(query_question_find_release(run, &reference));
+    } else {
+        TRY(query_question_find_period(run));
+    }
+    TRY(run_verb(run, out_result));
+    if (releases != NULL) {
+        TRY(releases->only != NULL ? add_release(run, out_result) : ERR_OK);
+        TRY(releases->err);
+    }
+    return query_question_describe(run, out_result);
+}
+
+enum err query_question_run(const struct query_question *question,
     const struct history_query *history_query, uint64_t now_ms, struct arena *arena,
     struct doc *out_result, struct error *error)
 {
@@ -514,69 +382,33 @@ static enum err run_query(const struct query_question *question,
     const struct past_log log = past_log_with_cache(history_query->log, &cache);
     AUTO(late_authors_deinit) struct late_authors late_authors = {0};
     struct history_query query = *history_query;
-    struct query_subject subject;
-    struct range range = {0};
     AUTO(query_releases_deinit) struct query_releases releases = {.finder.query = &query};
-    enum err err = query_question_resolve(question, history_query->types, &subject, error);
+    struct question_run run = {
+        .question = question, .query = &query, .arena = arena, .error = error};
+    struct coverage coverage;
+    enum err err;
 
+    TRY(query_question_resolve(question, query.types, &run.subject, error));
     query.log = &log;
     late_authors_init(&late_authors, history_query->log);
     query.late_authors = late_authors_exist(query.types) ? &late_authors : NULL;
     query.flags |= flags_of(question);
     query.releases = needs_releases(question) ? &releases : NULL;
+    query.coverage = &coverage;
+    releases.namespace = run.subject.namespace;
+    err = coverage_init(&coverage,
+        &(struct coverage_question){.log = &log,
+            .types = query.types,
+            .kind = run.subject.kind,
+            .reads_group = question->verb == QUERY_WHO_CAN,
+            .namespace = run.subject.namespace,
+            .name = run.subject.name,
+            .now_ms = now_ms,
+            .is_allowed = query.is_allowed,
+            .data = query.data},
+        arena);
     if (err == ERR_OK) {
-        releases.namespace = subject.namespace;
-        err = question->request.release.size > 0
-                  ? find_release(question, &releases, &range.from, &range.to, error)
-                  : find_range(question, &query, now_ms, &range.from, &range.to, error);
+        err = answer_question(&run, out_result);
     }
-    if (err != ERR_OK) {
-        return explain(err, &query, question, error);
-    }
-    err = run_verb(question, &query, &subject, range, now_ms, arena, out_result, error);
-    if (err == ERR_OK && releases.only != NULL) {
-        err = add_release(&query, &subject, range, arena, out_result);
-    }
-    if (err == ERR_OK) {
-        err = releases.err;
-    }
-    if (err == ERR_OK) {
-        err = add_caveats(&query, question, &subject, range.from, now_ms, arena, out_result);
-    }
-    return explain(err, &query, question, error);
-}
-
-/* Whether a start time before the retained log may be moved to the oldest revision. Never for an
- * explicit revision, a patch or a plan, which must not cover less than was requested. */
-static bool may_clamp(
-    const struct query_question *question, const struct past_log *log, uint64_t now_ms)
-{
-    struct past_point point;
-    struct when when;
-
-    return (question->verb == QUERY_HISTORY || question->verb == QUERY_DIFF) &&
-           question->request.patch == HISTORY_PATCH_UNSET &&
-           when_parse(question->request.from, now_ms, &when) == ERR_OK && when.revision == 0 &&
-           past_find(log, &when, &point) == ERR_GONE;
-}
-
-enum err query_question_run(const struct query_question *question,
-    const struct history_query *history_query, uint64_t now_ms, struct arena *arena,
-    struct doc *out_result, struct error *error)
-{
-    struct query_question clamped = *question;
-    struct past_point oldest;
-    enum err err = run_query(question, history_query, now_ms, arena, out_result, error);
-
-    if (err != ERR_GONE || !may_clamp(question, history_query->log, now_ms) ||
-        past_oldest(history_query->log, &oldest) != ERR_OK) {
-        return err;
-    }
-    *error = (struct error){0};
-    clamped.request.from = question->verb == QUERY_HISTORY
-                               ? bytes_of(NULL, 0)
-                               : text_format(arena, "%llu", (unsigned long long)oldest.revision);
-    TRY(run_query(&clamped, history_query, now_ms, arena, out_result, error));
-    return doc_object_set(out_result, arena, KEY_BYTES(RangeResult.clamped),
-        doc_text(past_too_old(history_query->log)));
+    return explain(err, &run);
 }

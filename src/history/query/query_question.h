@@ -18,7 +18,6 @@ enum query_verb {
     QUERY_DIFF,
     QUERY_BLAME,
     QUERY_WHY,
-    /* The queries from here on accept a start time that predates the retained log. */
     QUERY_BACKTEST,
     QUERY_INCIDENTS,
     QUERY_WHO_CAN,
@@ -53,24 +52,6 @@ struct query_subject {
 /* Resolve the type, name and namespace to a scope. ERR_INVALID comes with a message. */
 MUST_USE enum err query_question_resolve(const struct query_question *question,
     const struct view *types, struct query_subject *out_subject, struct error *error);
-
-/*
- * If `answer` has no items because its subject never existed, say so in its member "unknown". Users
- * who may not read the subject are not told. Errors as past_changes().
- */
-MUST_USE enum err query_question_check_subject(const struct history_query *history_query,
-    enum query_verb verb, const struct query_subject *subject, struct arena *arena,
-    struct doc *answer);
-
-struct query_history;
-
-/*
- * Run a history query. `history` has the scope, range and limit, and gets the rest from `question`.
- * ERR_INVALID comes with a message; other errors as query_history_run().
- */
-MUST_USE enum err query_question_run_history(const struct query_question *question,
-    const struct history_query *history_query, struct query_history *history, struct arena *arena,
-    struct doc *out_result, struct error *error);
 
 /*
  * Run the query. `history_query` holds the flags that the user is allowed in addition to the

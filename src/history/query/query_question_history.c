@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the parameters of a history query, and adds to its result what that covers. */
-#include "history/query/query_question.h"
+/* Reads the parameters of a history query, and adds to its result which revisions it searched. */
+#include "history/query/query_question_impl.h"
 
 #include "base/text.h"
-#include "base/timestamp.h"
 #include "base/try.h"
 #include "history/query/change_search.h"
 #include "history/query/query_history.h"
@@ -27,36 +26,6 @@ static enum err read_filters(const struct query_question *question, struct query
                ? ERR_OK
                : label_selector_parse(
                      question->request.label_selector, arena, &history->labels, error);
-}
-
-static enum err on_entry(void *data, const struct archive_entry *entry)
-{
-    struct query_history *history = data;
-
-    history->after = entry->revision - 1;
-    history->to = history->after + entry->operations;
-    return ERR_OK;
-}
-
-static enum err read_revision(const struct query_question *question, const struct past_log *log,
-    struct query_history *history, struct error *error)
-{
-    struct past_point point;
-    const struct when when = {.revision = question->request.revision};
-    enum err err;
-
-    if (question->request.from.size > 0 || question->request.to.size > 0) {
-        return error_set(error, ERR_INVALID, "revision excludes from and to");
-    }
-    history->has_controllers = true;
-    err = past_find(log, &when, &point);
-    if (err == ERR_NOT_FOUND) {
-        return error_set(
-            error, err, "revision %llu does not exist yet", (unsigned long long)when.revision);
-    }
-    TRY(err);
-    TRY(past_log_read_to(log, point.index, point.index, on_entry, history));
-    return when.revision <= history->after || when.revision > history->to ? ERR_GONE : ERR_OK;
 }
 
 /* Fix the end before the walk, so that a query from there on misses no change. */
@@ -87,30 +56,7 @@ static enum err read_page(struct bytes page, struct query_history *history, stru
     return ERR_OK;
 }
 
-/* Set "oldest" if retention has dropped entries. */
-static enum err set_oldest(const struct past_log *log, struct tree *tree, struct doc *result)
-{
-    struct archive_floor kept;
-    struct past_point point;
-    struct doc oldest = doc_object();
-    char time[TIMESTAMP_SIZE + 1];
-
-    TRY(log->ops->get_floor(log->archive, &kept));
-    if (kept.index <= 1) {
-        return ERR_OK;
-    }
-    TRY(past_oldest(log, &point));
-    timestamp_write(point.time_ms < TIMESTAMP_MS_MAX ? point.time_ms : TIMESTAMP_MS_MAX, time);
-    SET_FIELD(tree, &oldest, HistoryPoint.revision, doc_uint(point.revision));
-    SET_FIELD(tree, &oldest, HistoryPoint.time, tree_copy_text(tree, bytes_of_string(time)));
-    SET_FIELD(tree, result, HistoryResult.oldest, oldest);
-    return tree->err;
-}
-
-/* Whether the server added the write to the request: an internal record such as a node port's, a
- * Service's address, or an apply's deadline.
- */
-static bool is_side_effect(const struct view *types, const struct past_change *change)
+bool query_question_is_side_effect(const struct view *types, const struct past_change *change)
 {
     struct object_key key;
     struct bytes manager;
@@ -123,7 +69,7 @@ static bool is_side_effect(const struct view *types, const struct past_change *c
                        bytes_of_string("ipaddress.kubernetes.io/managed-by"), &manager)));
 }
 
-struct coverage {
+struct listed {
     const struct view *types;
     const struct doc *items;
     uint32_t next;
@@ -131,27 +77,28 @@ struct coverage {
 
 static enum err check_listed(void *data, const struct past_change *change)
 {
-    struct coverage *coverage = data;
-    const bool is_listed = coverage->next < coverage->items->count &&
-                           GET_INT(&coverage->items->elements[coverage->next],
+    struct listed *listed = data;
+    const bool is_listed = listed->next < listed->items->count &&
+                           GET_INT(&listed->items->elements[listed->next],
                                HistoryItem.who.revision) == (int64_t)change->revision;
 
-    coverage->next += is_listed;
-    return is_listed || is_side_effect(coverage->types, change) ? ERR_OK : ERR_CANCELED;
+    listed->next += is_listed;
+    return is_listed || query_question_is_side_effect(listed->types, change) ? ERR_OK
+                                                                             : ERR_CANCELED;
 }
 
 /* Set "complete" if the result lists the whole entry, apart from side effects. */
 static enum err set_complete(const struct history_query *query, const struct query_history *history,
     struct tree *tree, struct doc *result)
 {
-    struct coverage coverage = {.types = query->types, .items = GET(result, HistoryResult.items)};
+    struct listed listed = {.types = query->types, .items = GET(result, HistoryResult.items)};
     const struct past_walk walk = {.after = history->after,
         .to = history->to,
         .is_newest_first = true,
         .on_change = check_listed,
         .on_partial = past_use_known_fields,
-        .data = &coverage};
-    const uint32_t count = coverage.items->count;
+        .data = &listed};
+    const uint32_t count = listed.items->count;
     const enum err err = count == 0                             ? ERR_CANCELED
                          : count < history->to - history->after ? past_changes(query->log, &walk)
                                                                 : ERR_OK;
@@ -162,37 +109,34 @@ static enum err set_complete(const struct history_query *query, const struct que
     return err == ERR_CANCELED ? ERR_OK : err;
 }
 
-enum err query_question_run_history(const struct query_question *question,
-    const struct history_query *history_query, struct query_history *history, struct arena *arena,
-    struct doc *out_result, struct error *error)
+enum err query_question_run_history(
+    const struct question_run *run, uint32_t count_max, struct doc *out_result)
 {
-    const struct past_log *log = history_query->log;
-    struct tree tree = {.arena = arena};
+    const struct history_request *request = &run->question->request;
+    struct query_history history = {.scope = run->subject.scope,
+        .after = run->after,
+        .to = run->to,
+        .has_controllers = request->revision != 0,
+        .count_max = count_max};
+    struct tree tree = {.arena = run->arena};
     struct doc range = doc_object();
-    enum err err = ERR_OK;
 
-    TRY(read_filters(question, history, arena, error));
-    if (question->request.revision != 0 || question->request.range) {
-        err = question->request.revision != 0 ? read_revision(question, log, history, error)
-                                              : find_end(log, history);
-        SET_FIELD(&tree, &range, HistoryRange.after, doc_uint(history->after));
-        SET_FIELD(&tree, &range, HistoryRange.to, doc_uint(history->to));
+    TRY(read_filters(run->question, &history, run->arena, run->error));
+    if (request->revision != 0 || request->range) {
+        TRY(find_end(run->query->log, &history));
+        SET_FIELD(&tree, &range, HistoryRange.after, doc_uint(history.after));
+        SET_FIELD(&tree, &range, HistoryRange.to, doc_uint(history.to));
     }
-    TRY(err);
-    TRY(read_page(question->request.continue_, history, error));
-    TRY(query_history_run(history_query, history, arena, out_result));
-    if (question->request.revision != 0 &&
-        history->to == (uint64_t)GET_INT(&range, HistoryRange.to)) {
-        TRY(set_complete(history_query, history, &tree, out_result));
+    TRY(read_page(request->continue_, &history, run->error));
+    TRY(query_history_run(run->query, &history, run->arena, out_result));
+    if (request->revision != 0 && history.to == run->to) {
+        TRY(set_complete(run->query, &history, &tree, out_result));
     }
     if (range.count > 0) {
         SET_FIELD(&tree, out_result, HistoryResult.range, range);
     }
-    if (question->request.grep.size > 0 || question->request.label_selector.size > 0) {
+    if (request->grep.size > 0 || request->label_selector.size > 0) {
         SET_FIELD(&tree, out_result, HistoryResult.filtered, doc_bool(true));
     }
-    TRY(tree.err);
-    return history->after == 0 && !GET_BOOL(out_result, HistoryResult.more)
-               ? set_oldest(log, &tree, out_result)
-               : ERR_OK;
+    return tree.err;
 }

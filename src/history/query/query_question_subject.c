@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Distinguishes an empty result from a misspelled name. */
-#include "history/query/query_question.h"
+#include "history/query/query_question_impl.h"
 
 #include "base/auto.h"
 #include "base/text.h"
@@ -73,11 +73,12 @@ static bool has_incidents(const struct schema_kind *kind)
     return strcmp(kind->group, "gateway.networking.k8s.io") == 0;
 }
 
-enum err query_question_check_subject(const struct history_query *history_query,
-    enum query_verb verb, const struct query_subject *subject, struct arena *arena,
-    struct doc *answer)
+enum err query_question_check_subject(const struct question_run *run, struct doc *answer)
 {
-    struct tree tree = {.arena = arena};
+    const struct history_query *history_query = run->query;
+    const struct query_subject *subject = &run->subject;
+    struct tree tree = {.arena = run->arena};
+    struct error absent = {0};
     const char *type = "namespace";
     struct bytes name = subject->namespace;
     enum err err;
@@ -85,7 +86,8 @@ enum err query_question_check_subject(const struct history_query *history_query,
     if (GET_COUNT(answer, HistoryResult.items) > 0) {
         return ERR_OK;
     }
-    if (verb == QUERY_INCIDENTS && subject->kind != NULL && !has_incidents(subject->kind)) {
+    if (run->question->verb == QUERY_INCIDENTS && subject->kind != NULL &&
+        !has_incidents(subject->kind)) {
         SET_FIELD(&tree, answer, HistoryResult.unknown,
             tree_format(&tree, "%s have no incidents of their own: query the namespace",
                 subject->kind->plural));
@@ -101,7 +103,12 @@ enum err query_question_check_subject(const struct history_query *history_query,
     if (err != ERR_NOT_FOUND) {
         return err;
     }
-    SET_FIELD(&tree, answer, HistoryResult.unknown,
-        tree_format(&tree, "the retained history has no record of %s/%.*s", type, TEXT_OF(name)));
+    err = query_question_fail_absent(run,
+        text_format(
+            run->arena, "the retained history has no record of %s/%.*s", type, TEXT_OF(name)),
+        &absent);
+    TRY(err == ERR_NOT_FOUND ? ERR_OK : err);
+    SET_FIELD(
+        &tree, answer, HistoryResult.unknown, tree_copy_text(&tree, bytes_of_string(absent.text)));
     return tree.err;
 }

@@ -1,11 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/query/query_releases.h"
 
+#include <stdio.h>
+
+#include "base/text.h"
+#include "history/coverage/coverage.h"
 #include "schema/history/history_field.h"
 
 void query_releases_deinit(struct query_releases *releases)
 {
     release_finder_deinit(&releases->finder);
+}
+
+static void check_coverage(struct coverage *coverage, const struct release_membership *membership)
+{
+    char message[128];
+
+    if (membership->release != NULL && membership->release->is_truncated) {
+        coverage_add_earlier(coverage, QUERY_RELEASES_START);
+    } else if (membership->release == NULL && membership->hidden_records != NULL) {
+        (void)snprintf(message, sizeof message,
+            "you may not list %s, so the answer does not say which changes belong to a release",
+            membership->hidden_records);
+        coverage_add(coverage, COVERAGE_PERMISSIONS, bytes_of_string(message));
+    }
 }
 
 struct release_membership query_releases_find(
@@ -17,6 +35,7 @@ struct release_membership query_releases_find(
         releases->last_revision != change->revision) {
         releases->last_revision = change->revision;
         releases->err = release_finder_of_change(&releases->finder, change, &releases->last);
+        check_coverage(query->coverage, &releases->last);
     }
     return releases != NULL && releases->err == ERR_OK ? releases->last
                                                        : (struct release_membership){0};
@@ -30,6 +49,9 @@ bool query_releases_selects(const struct history_query *query, const struct past
         return true;
     }
     membership = query_releases_find(query, change);
+    if (membership.release == NULL && release_finder_may_have_lost(query->releases->only, change)) {
+        coverage_check_change(query->coverage, change);
+    }
     return membership.release != NULL && membership.role != RELEASE_RECORD &&
            membership.release->first == query->releases->only->first;
 }

@@ -12,6 +12,9 @@
 
 #include "history/releases/release_finder.h"
 
+/* The subject of the statement that a release is truncated (history/coverage/coverage_start.h). */
+#define QUERY_RELEASES_START "the start of a release is "
+
 struct query_releases {
     struct release_finder finder;
     struct bytes namespace;     /* The query's, which the titles of Helm releases omit. */

@@ -8,9 +8,12 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "history/coverage/coverage.h"
 #include "history/query/endpoint_edits.h"
 #include "history/query/query_deletion.h"
+#include "history/query/query_version.h"
 #include "history/replay/entries/command_body.h"
+#include "history/replay/replay.h"
 #include "schema/history/history_field.h"
 #include "state/command.h"
 #include "state/mirror.h"
@@ -58,6 +61,7 @@ struct lookup {
     bool is_api_object;          /* `key` belongs to an API object. */
     uint64_t revision;           /* The entry's first revision. */
     uint32_t operations;
+    bool is_gone, is_purged; /* Why the entry could not be read. */
 };
 
 static enum err on_entry(void *data, const struct archive_entry *entry)
@@ -68,6 +72,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     struct entry_header header;
     struct operation operation;
 
+    lookup->is_purged = entry->is_purged && entry->entry.body.size == 0;
     if (entry->index != lookup->index || entry->entry.type != ENTRY_COMMAND ||
         entry->entry.body.size < ENTRY_SALT_SIZE ||
         entry_header_decode(entry->entry.header, &header) != ERR_OK) {
@@ -102,9 +107,12 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
 /* Returns false if the entry is not retained or no longer has such an operation. */
 static bool look_up(const struct history_query *history_query, struct lookup *lookup)
 {
+    enum err err;
+
     lookup->types = history_query->types;
-    return past_log_read(history_query->log, lookup->index, on_entry, lookup) == ERR_CANCELED &&
-           lookup->key.size > 0;
+    err = past_log_read(history_query->log, lookup->index, on_entry, lookup);
+    lookup->is_gone = err == ERR_GONE;
+    return err == ERR_CANCELED && lookup->key.size > 0;
 }
 
 /* -- Following causes -------------------------------------------------------------------------- */
@@ -233,7 +241,8 @@ static bool is_api_key(const struct history_query *history_query, struct bytes e
            registry_kind_of(history_query->types, &key) != NULL;
 }
 
-/* The position of the newest cause that wrote the object with `key`, or else of the newest. */
+/* The position of the newest cause that wrote the object with `key` or may have, or else of the
+ * newest. */
 static uint32_t find_own_cause(const struct history_query *history_query,
     const struct causes *causes, const struct object_key_bytes *key)
 {
@@ -242,6 +251,9 @@ static uint32_t find_own_cause(const struct history_query *history_query,
 
         if (look_up(history_query, &lookup) &&
             bytes_are_equal(object_key_bytes_of(&lookup.key), object_key_bytes_of(key))) {
+            return i;
+        }
+        if (lookup.is_gone || lookup.is_purged) {
             return i;
         }
     }
@@ -303,7 +315,7 @@ static const char *follow(
         return "unrecorded";
     }
     if (target.to == 0) {
-        return "kept";
+        return "unrecorded";
     }
     add_target(chain, &target);
     return NULL;
@@ -335,6 +347,9 @@ static enum err on_change(void *data, const struct past_change *change)
     if (step.type == DOC_NULL) {
         return ERR_OK;
     }
+    if (chain->cache == NULL) {
+        coverage_check_change(history_query.coverage, change);
+    }
     end = follow(chain, change, &step);
     if (chain->is_inferred) {
         SET_FIELD(chain->tree, &step, WhyStep.inferred, doc_bool(true));
@@ -349,6 +364,22 @@ static enum err on_change(void *data, const struct past_change *change)
 }
 
 /* -- The chain --------------------------------------------------------------------------------- */
+
+/* Why `target` was not found. `lookup` is that of its entry, if it has one. */
+static const char *explain_end(
+    const struct causal_chain *chain, const struct target *target, const struct lookup *lookup)
+{
+    uint64_t base = 0;
+
+    if (chain->is_hidden) {
+        return "hidden";
+    }
+    if (replay_find_base(chain->history_query->log, &base) != ERR_OK ||
+        (base != 0 && target->index <= base)) {
+        return "kept";
+    }
+    return lookup->is_purged ? "erased" : "unrecorded";
+}
 
 /* Process the next target. If it is not retained or not visible, the step that led to it ends the
  * chain. */
@@ -394,7 +425,7 @@ static enum err visit_target(struct causal_chain *chain)
     if (target->from != NO_STEP && chain->tree->err == ERR_OK) {
         CHECK((uint32_t)target->from < chain->steps.count);
         SET_FIELD(chain->tree, &chain->steps.elements[target->from], WhyStep.end,
-            doc_text(chain->is_hidden ? "hidden" : "kept"));
+            doc_text(explain_end(chain, target, &lookup)));
     }
     return err == ERR_GONE || err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -411,10 +442,32 @@ static int compare_steps(const void *a, const void *b)
     return (left < right) - (left > right);
 }
 
+/* Answer without steps for an object that has not changed since the start of the log. */
+static enum err describe_unchanged(const struct history_query *history_query, struct bytes key,
+    uint64_t to, struct arena *arena, struct doc *out_result)
+{
+    AUTO(object_release) struct object *object = NULL;
+    struct coverage *coverage = history_query->coverage;
+
+    if (coverage == NULL || !coverage->start.is_truncated) {
+        return ERR_NOT_FOUND;
+    }
+    TRY(query_version_find(history_query, key, to, &object));
+    if (object_created_revision(object) > coverage->start.revision) {
+        return ERR_NOT_FOUND;
+    }
+    coverage_add_earlier(coverage, "the last change of this object is ");
+    *out_result = doc_object();
+    return doc_object_set(out_result, arena, KEY_BYTES(WhyResult.steps), doc_array());
+}
+
 enum err query_why_run(const struct history_query *history_query, struct bytes key, uint64_t to,
     struct arena *arena, struct doc *out_result)
 {
-    return query_why_run_cached(history_query, NULL, key, to, arena, out_result);
+    const enum err err = query_why_run_cached(history_query, NULL, key, to, arena, out_result);
+
+    return err == ERR_NOT_FOUND ? describe_unchanged(history_query, key, to, arena, out_result)
+                                : err;
 }
 
 enum err query_why_run_cached(const struct history_query *history_query,

@@ -10,8 +10,9 @@
  * resync, or a node's report, leads to the object's previous version. The removal of a terminating
  * object leads to its deletion. The chain ends at the request of a user or program ("request"), at
  * something a node or controller did on its own ("report", "time"), where nothing older is retained
- * ("kept"), at what a controller of a mirror's source created ("unrecorded"), or where the user is
- * not authorized to see more ("hidden"). The result has "more" if the chain reached QUERY_WHY_MAX.
+ * ("kept"), at a purged cause ("erased"), where no cause is recorded, as on a mirror
+ * ("unrecorded"), or where the user is not authorized to see more ("hidden"). The result has "more"
+ * if the chain reached QUERY_WHY_MAX, and no steps if the object's last change is not retained.
  *
  * Promise  every chain ends: each step is older than the one before.
  */

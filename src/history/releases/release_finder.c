@@ -18,6 +18,11 @@
 
 enum { OWNERS_MAX = 8, ABBREVIATED_MIN = 4 };
 
+static const char *const records[] = {[GITOPS_NONE] = "its objects",
+    [GITOPS_HELM] = "Helm's Secrets",
+    [GITOPS_ARGO_CD] = "the Application",
+    [GITOPS_FLUX] = "the Kustomization"};
+
 void release_finder_deinit(struct release_finder *finder)
 {
     if (finder->outcomes != NULL) {
@@ -415,7 +420,13 @@ static enum err check_claim(
         TRY(locate_application(search->finder, search->author.identity, &claim.owner));
     }
     if (!may_search(search->finder, &claim.owner)) {
+        out->hidden_records = records[claim.owner.tool];
         return ERR_OK;
+    }
+    if (claim.owner.tool == GITOPS_HELM &&
+        !may_list_helm(
+            search->finder, bytes_of_string("secrets"), claim.owner.namespace, INT64_MAX)) {
+        out->hidden_records = records[GITOPS_HELM];
     }
     TRY(release_span_find(search->finder, &claim.owner, search->change->index, &span));
     for (struct found_release *found = span->newest; found != NULL; found = found->older) {
@@ -673,10 +684,6 @@ enum err release_finder_resolve(struct release_finder *finder,
     const struct release_reference *reference, const struct release **out_release,
     struct error *error)
 {
-    static const char *const records[] = {[GITOPS_NONE] = "its objects",
-        [GITOPS_HELM] = "Helm's Secrets",
-        [GITOPS_ARGO_CD] = "the Application",
-        [GITOPS_FLUX] = "the Kustomization"};
     const struct release *release = NULL;
     enum err err;
 
@@ -702,7 +709,7 @@ struct collection {
     struct release_finder *finder;
     const struct release *release;
     struct buffer items; /* Newest first. */
-    bool has_hidden;
+    bool has_hidden, has_erased;
 };
 
 static bool is_terminating(const struct object *object)
@@ -720,6 +727,8 @@ static enum err collect(void *data, const struct past_change *change)
     struct object_key key;
 
     TRY(find_membership(collection->finder, change, collection->release, &membership));
+    collection->has_erased |=
+        membership.release == NULL && release_finder_may_have_lost(collection->release, change);
     if (membership.release == NULL || membership.release->first != collection->release->first ||
         object_key_decode(change->key, &key) != ERR_OK ||
         registry_kind_of(query->types, &key) == NULL) {
@@ -766,6 +775,6 @@ enum err release_finder_changes(
     if (items == NULL && count > 0) {
         return ERR_NO_MEMORY;
     }
-    *out = (struct release_changes){items, count, collection.has_hidden};
+    *out = (struct release_changes){items, count, collection.has_hidden, collection.has_erased};
     return ERR_OK;
 }

@@ -50,11 +50,18 @@ struct release_membership {
     /* The authors of the change and the record were authenticated. Otherwise, a mirror knows only a
      * field manager or nothing, so anybody could have made the change. */
     bool is_verified;
+    /* The object has a tool's marks, and the user may not read that tool's records, such as "Helm's
+     * Secrets". This depends on no hidden object. Static storage, or NULL. */
+    const char *hidden_records;
 };
 
 /* Find the release of a change, which may come from a walk that ignores the status. */
 MUST_USE enum err release_finder_of_change(struct release_finder *finder,
     const struct past_change *change, struct release_membership *out);
+
+/* Whether a change that seems to belong to no release may belong to this one, because a purge has
+ * erased the object's labels and annotations. The change lies within the release's revisions. */
+bool release_finder_may_have_lost(const struct release *release, const struct past_change *change);
 
 /*
  * Find the newest release that matches. Unless the reference has a revision, one that is not a
@@ -78,6 +85,7 @@ struct release_changes {
     uint32_t count;
     /* Others are left out, because the user may not read them. This must not reach the user. */
     bool has_hidden;
+    bool has_erased; /* Others may be left out: see release_finder_may_have_lost(). */
 };
 
 /* List the changes from `first` to `last` that belong to the release, in all namespaces.

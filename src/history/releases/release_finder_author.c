@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "history/mirror/late_authors.h"
 #include "history/replay/authors/impersonation.h"
+#include "history/replay/entries/redacted.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
@@ -52,6 +53,17 @@ struct release_author release_author_copy(struct tree *tree, const struct releas
         .identity = release_copy_text(tree, author->identity),
         .program = release_copy_text(tree, author->program),
         .is_verified = author->is_verified};
+}
+
+bool release_finder_may_have_lost(const struct release *release, const struct past_change *change)
+{
+    const struct object *object = change->after != NULL ? change->after : change->before;
+    const struct actor *actor = &change->header->actor;
+
+    /* A mirror may have learned the author after it wrote the entry. */
+    return object != NULL && redacted_is_partial(object) && author_is_user(change->header) &&
+           (bytes_are_equal(actor->user, release->user) ||
+               mirror_author_source(actor->method) != NULL);
 }
 
 static bool is_tool(enum gitops_tool tool, const struct release_author *writer, struct bytes name)

@@ -191,15 +191,6 @@ enum err past_oldest(const struct past_log *log, struct past_point *out_point)
     return ERR_NOT_FOUND;
 }
 
-const char *past_too_old(const struct past_log *log)
-{
-    uint64_t base;
-
-    return replay_find_base(log, &base) == ERR_OK && base == 0
-               ? "before this cluster or mirror was created"
-               : "older than the retained history";
-}
-
 /* -- States ------------------------------------------------------------------------------------ */
 
 enum err past_view(const struct past_log *log, const struct when *when,

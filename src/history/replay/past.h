@@ -102,9 +102,6 @@ struct past_walk {
 /* The oldest point in time that can be read. ERR_NOT_FOUND: the log is empty. */
 MUST_USE enum err past_oldest(const struct past_log *log, struct past_point *out_point);
 
-/* Why a point gave ERR_GONE, for error messages. Static storage. */
-const char *past_too_old(const struct past_log *log);
-
 /*
  * Resolve `when` to a point in time. ERR_GONE: it is older than the retained log; ERR_NOT_FOUND:
  * that revision does not exist yet. ERR_CORRUPT, ERR_IO.

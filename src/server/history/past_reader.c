@@ -94,23 +94,25 @@ static struct view *find_cached(
 
 static bool has_erased_value(const struct object *object)
 {
-    return object != NULL && redacted_has_placeholder(object);
+    return object != NULL && (redacted_has_placeholder(object) || redacted_is_partial(object));
 }
 
-/* A client of the Kubernetes API would take a placeholder for the real value. */
-static enum err check_exact(struct core_read_past *request)
+static bool has_erased_objects(const struct core_read_past *request)
 {
+    const struct object *object;
     struct view_list list;
-    const struct object *object = NULL;
-    enum err err = view_list_init(&list, request->view, &request->range, bytes_of(NULL, 0), 0);
 
-    while (err == ERR_OK && (object = view_list_next(&list)) != NULL) {
-        err = has_erased_value(object) ? ERR_GONE : ERR_OK;
+    if (request->key.size > 0) {
+        return has_erased_value(
+            object_map_get(view_map(request->view), object_key_bytes_of(&request->key)));
     }
-    if (err != ERR_OK) {
-        view_release(&request->view);
+    if (view_list_init(&list, request->view, &request->range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return true;
     }
-    return err;
+    do {
+        object = view_list_next(&list);
+    } while (object != NULL && !has_erased_value(object));
+    return object != NULL;
 }
 
 static enum err read_past(struct past_job *job, const struct past_log *plain)
@@ -134,7 +136,7 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
         named.key = object_key_bytes_of(&namespace);
         scope.also = &named;
     }
-    TRY(coverage_start_find(log, &request->start));
+    TRY(coverage_start_find(log, &request->coverage.start));
     if (request->gone.size != 0) {
         TRY(last_seen_find(log, object_key_bytes_of(&request->gone), &request->when));
     }
@@ -155,13 +157,18 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
     request->revision = point.revision;
     request->time_ms = point.time_ms;
     request->other_revision = point.other_revision;
-    err = coverage_find_restore(log, &point, request->when.revision == 0, &request->restore);
+    err =
+        coverage_find_restore(log, &point, request->when.revision == 0, &request->coverage.restore);
     if (err != ERR_OK) {
         view_release(&request->view);
         return err;
     }
-    if (request->is_exact) {
-        return check_exact(request);
+    request->has_erased =
+        (request->is_exact || request->seeks_erased) && has_erased_objects(request);
+    /* A client of the Kubernetes API would take a placeholder for the real value. */
+    if (request->is_exact && request->has_erased) {
+        view_release(&request->view);
+        return ERR_GONE;
     }
     return request->fork != NULL ? make_fork(reading) : ERR_OK;
 }

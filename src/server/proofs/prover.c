@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "history/coverage/coverage_start.h"
 #include "server/proofs/inclusion_proof.h"
 #include "server/proofs/witness_request.h"
 
@@ -123,13 +124,18 @@ static enum err take_content(void *data, const struct archive_entry *entry)
     return ERR_CANCELED;
 }
 
-static enum err find_content(struct context *context, uint64_t index, struct buffer *out)
+/* Read from the entry `index` on, until `on_entry` cancels. */
+static enum err read_entries(struct context *context, uint64_t index,
+    enum err (*on_entry)(void *data, const struct archive_entry *entry), void *data)
 {
-    enum err err = past_log_read(context->log, index, take_content, out);
+    const enum err err = past_log_read(context->log, index, on_entry, data);
+    struct archive_floor floor;
+    char subject[48];
 
     if (err == ERR_GONE) {
-        return error_set(
-            context->error, err, "entry %" PRIu64 " is older than the retained history", index);
+        TRY(context->log->ops->get_floor(context->log->archive, &floor));
+        (void)snprintf(subject, sizeof subject, "entry %" PRIu64 " is ", index);
+        return coverage_start_fail_entry(floor.index, subject, context->error);
     }
     return err == ERR_CANCELED ? ERR_OK : err == ERR_OK ? ERR_NOT_FOUND : err;
 }
@@ -164,7 +170,7 @@ static enum err answer_proof(struct context *context, struct bytes rest)
             "entry %" PRIu64 " does not exist: the last is %" PRIu64, inclusion_proof.entry,
             context->tree.size);
     }
-    TRY(find_content(context, inclusion_proof.entry, &content));
+    TRY(read_entries(context, inclusion_proof.entry, take_content, &content));
     TRY(merkle_prove_entry(&context->tree, inclusion_proof.entry, &inclusion_proof.inclusion));
     if (before > 0) {
         TRY(prove_prefix(context, before, &inclusion_proof.prefix));
@@ -268,14 +274,12 @@ static enum err add_to_bundle(void *data, const struct archive_entry *entry)
 static enum err answer_bundle(struct context *context, uint64_t tile, uint32_t count)
 {
     struct bundling bundling = {.out = context->out, .left = count};
-    enum err err;
 
     if (tile > context->tree.size / MERKLE_SPAN ||
         tile * MERKLE_SPAN + count > context->tree.size) {
         return ERR_NOT_FOUND;
     }
-    err = past_log_read(context->log, tile * MERKLE_SPAN + 1, add_to_bundle, &bundling);
-    return err == ERR_CANCELED ? ERR_OK : err == ERR_OK ? ERR_NOT_FOUND : err;
+    return read_entries(context, tile * MERKLE_SPAN + 1, add_to_bundle, &bundling);
 }
 
 static enum err answer_tile(struct context *context, struct bytes rest)

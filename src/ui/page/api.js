@@ -110,7 +110,15 @@ export async function request(path, { signal, accept = "application/json", body 
   return answer;
 }
 
-export const ask = async (path, options) => (await request(path, options)).json();
+// The same as JSON. An answer from the history also tells the page how far back that reaches.
+export async function ask(path, options) {
+  const answer = await (await request(path, options)).json();
+
+  if (path.startsWith("/record/") && answer.coverage?.oldest) {
+    dispatchEvent(new CustomEvent("oldest", { detail: answer.coverage.oldest }));
+  }
+  return answer;
+}
 
 // Builds a path such as "/record/history?type=cm", omitting empty parameters. Lists of changes show releases.
 export function record(verb, parameters) {

@@ -8,7 +8,8 @@ import { show as health } from "./health.js";
 import { show as object } from "./object.js";
 import { show as release } from "./release.js";
 import { showSession, showSignIn } from "./session.js";
-import { timeZone } from "./format.js";
+import { put } from "./dom.js";
+import { fullTime, time, timeZone } from "./format.js";
 import { read } from "./router.js";
 
 const views = { health, changes, cluster, object, release };
@@ -34,6 +35,11 @@ function showView() {
   }
 }
 
+function showOldest({ detail: oldest }) {
+  put(document.getElementById("oldest"), "History since ", time(oldest.time)).title =
+    `This server has every change after revision ${oldest.revision}, ${fullTime(oldest.time)}`;
+}
+
 function press(event) {
   const isTyping = event.target.matches("input:not([type=checkbox]), textarea, select");
 
@@ -57,6 +63,7 @@ if (location.search) {
 addEventListener("hashchange", showView);
 addEventListener("recorded", showView);
 addEventListener("signedout", showView);
+addEventListener("oldest", showOldest);
 addEventListener("keydown", press);
 showSession();
 showView();

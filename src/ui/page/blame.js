@@ -18,13 +18,16 @@ function rowsOf(field) {
     { path, who, text: value(field.value, field) };
 }
 
+// Clients name their field manager themselves, so it must not look like a user.
+const managerCell = ({ user }) => h("span", { class: "who quiet", title: user && `Field manager ${user}` }, user ? `manager ${user}` : "unknown");
+
 function draw({ path, line, text, who, isRepeat }) {
   return [
     h("span", { class: "path", title: path }, path),
     h("span", { class: "value", title: text }, line && h("span", { class: "number" }, line), text),
-    actorCell(who),
+    who.before ? managerCell(who) : actorCell(who),
     h("span", { class: "reason", title: who.reason }, !isRepeat && [releaseLink(who.release, read().namespace), who.release && who.reason && " ", who.reason]),
-    h("span", { class: "time" }, who.time ? time(who.time) : ""),
+    h("span", { class: "time" }, who.beforeTime && ["by ", time(who.beforeTime)], !who.before && time(who.time)),
     h("span", { class: "revision" }, who.before ? `before ${who.before}` : who.revision),
   ];
 }
@@ -42,7 +45,8 @@ export function blame(place, { type, name, namespace }, signal) {
   fill(pane, ask(record("blame", { type, name, namespace }), { signal }), (answer) => {
     list.set(answer.items.flatMap(rowsOf));
     return [
-      answer.deleted && h("p", { class: "status" }, `It was deleted at revision ${answer.deleted.revision}.`),
+      answer.deleted && h("p", { class: "status" }, answer.deleted.before
+        ? `It was deleted before revision ${answer.deleted.before}.` : `It was deleted at revision ${answer.deleted.revision}.`),
       drawOmissions(omissionsOf(answer)),
       list.element,
       h("p", { class: "status" }, "Open a row for its whole value and the change that set it."),

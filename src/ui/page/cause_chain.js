@@ -3,7 +3,7 @@
 
 import { ask, record } from "./api.js";
 import { h, put, s } from "./dom.js";
-import { drawOmissions } from "./omissions.js";
+import { drawOmissions, omissionsOf } from "./omissions.js";
 import { fill } from "./placeholders.js";
 import { actor, nameOf, releaseLink, sentence, time } from "./format.js";
 import { address } from "./router.js";
@@ -16,8 +16,9 @@ const ENDS = {
   request: "A client's request started the chain.",
   report: "A node reported this change.",
   time: "A timer triggered this change.",
-  kept: "Its cause is older than the log's retention.",
-  unrecorded: "Kubernetes does not record its cause.",
+  kept: "Its cause is no longer retained.",
+  erased: "Its cause was erased.",
+  unrecorded: "Its cause is not recorded.",
   hidden: "You have no permission to see its cause.",
 };
 
@@ -71,10 +72,11 @@ export function why(place, { type, name, namespace, revision }, signal) {
 
   function read() {
     const question = { type, name, namespace, to: revision, hunks: "true", all: all.checked ? "true" : undefined };
-    return fill(picture, ask(record("why", question), { signal }), ({ steps, more }) => [
+    return fill(picture, ask(record("why", question), { signal }), ({ steps, more, ...answer }) => [
+      drawOmissions(omissionsOf(answer)),
       more && drawOmissions([`Only the newest ${steps.length} steps are shown. Open the first one, and follow its causes from there.`]),
       steps.filter(({ who }) => who.release).slice(-1).map(({ who }) => h("p", {}, "Release ", releaseLink(who.release, namespace))),
-      draw(steps),
+      steps.length > 0 ? draw(steps) : h("p", { class: "status" }, "“Who set what” names the field manager of each field."),
     ], read);
   }
   put(place, h("div", { class: "pane scroll" }, h("label", { class: "padded" }, all, "Include status and all causes"), picture));

@@ -70,7 +70,7 @@ class ChangeRange {
         throw error;
       }
       // The range starts before the log does, or lies before it entirely.
-      return parameters.from ? this.query({ to: parameters.to }, signal) : { items: [] };
+      return parameters.from ? this.query({ to: parameters.to }, signal) : { items: [], coverage: { missing: [{ message: `this range is ${error.message}` }] } };
     }
   }
 
@@ -87,10 +87,10 @@ class ChangeRange {
 
     if (!this.covers(range)) {
       const loaded = { from: from - (Math.min(to, serverNow()) - from) / 2, to };
-      const { items, more, omitted } = await this.query(
+      const { items, more, ...answer } = await this.query(
         { from: timestamp(loaded.from), to: to === Infinity ? undefined : timestamp(Math.min(to + 1000, serverNow())) }, signal);
 
-      Object.assign(this, { loaded, omissions: omissionsOf({ omitted }), cutAt: undefined });
+      Object.assign(this, { loaded, omissions: omissionsOf(answer), cutAt: undefined });
       this.keep(items.map(prepareChange), more);
     } else if (this.loaded.to === Infinity && revision > this.revision) {
       const { items, more } = await this.query({ from: this.revision || undefined }, signal);

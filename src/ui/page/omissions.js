@@ -2,7 +2,7 @@
 // A view is complete, or it says what it left out and how to get that.
 
 import { h, put } from "./dom.js";
-import { capitalize, count, fullTime } from "./format.js";
+import { capitalize, count } from "./format.js";
 import { change } from "./router.js";
 
 const PAGE_MAX = 10000; // Drawing more at once would block the page.
@@ -20,13 +20,18 @@ export function inPages(items, size, noun, draw) {
   ];
 }
 
-// What the server says that the response to a query lacks, as sentences.
-export function omissionsOf({ clamped, oldest, unknown, omitted = [], notChecked = [] }) {
-  return [
-    oldest ? `The retained log starts at revision ${oldest.revision}, ${fullTime(oldest.time)}. A continuous backup may have older changes`
-      : clamped && `${clamped}, so the range starts at the oldest revision`,
-    unknown, ...[...omitted, ...notChecked].map(({ message }) => message),
-  ].filter(Boolean).map((text) => `${capitalize(text).replace(/\.$/, "")}.`);
+// The parts that the response to a query lacks. Servers before 0.10.0 send no `coverage`.
+function missingOf({ coverage, clamped, oldest, omitted = [], notChecked = [] }) {
+  return coverage ? coverage.missing ?? []
+    : [...oldest || clamped ? [{ message: `part of the period is ${clamped ?? "older than the retained history"}` }] : [], ...omitted, ...notChecked];
+}
+
+// The server's sentences for those parts. Each view says by itself how to get past a limit.
+export function omissionsOf(answer) {
+  const missing = missingOf(answer).filter(({ reason }) => reason !== "limit");
+
+  return (answer.unknown ? [{ message: answer.unknown }, ...missing.filter(({ reason }) => reason === "permissions")] : missing)
+    .map(({ message }) => `${capitalize(message).replace(/\.$/, "")}.`);
 }
 
 export const drawOmissions = (sentences) => [...sentences].map((text) => h("p", { class: "notice", role: "status" }, text));

@@ -82,7 +82,7 @@ export function drawPlan(answer) {
   const { breakage = [], changes, consequences = [], incomplete, manifests, notChecked, omitted, refused, restarts, to, time: when } = answer;
   const { accepted = [], entries, notPredicted = [], uncertain = [], waitsFor } = answer;
   const listed = consequences.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, consequences.map(drawConsequence))];
-  const unchecked = omissionsOf({ notChecked }).map((text) => h("p", { class: "caution" }, text));
+  const unchecked = omissionsOf({ coverage: answer.coverage, notChecked }).map((text) => h("p", { class: "caution" }, text));
 
   if (changes.length === 0) {
     return [h("p", {}, "Nothing to do: there are no changes to revert."), unchecked, listed];

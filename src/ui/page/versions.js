@@ -5,6 +5,7 @@ import { ask, pathOf } from "./api.js";
 import { compare } from "./side_by_side.js";
 import { h, put } from "./dom.js";
 import { drawDiff } from "./change_details.js";
+import { drawOmissions } from "./omissions.js";
 import { List } from "./virtual_list.js";
 import { Past } from "./change_pager.js";
 import { empty, failed, fill } from "./placeholders.js";
@@ -74,10 +75,11 @@ class Versions {
       label: "Versions, newest first", draw,
       onmove: (item) => this.open(item), onend: () => this.read(),
     });
+    this.omissions = h("div");
     const box = () => h("input", { type: "checkbox", onchange: () => this.open(this.list.items[this.list.at]) });
     this.withNow = box();
     this.withStatus = box();
-    put(place, h("div", { class: "side versions" }, this.list.element, h("div", { class: "status" },
+    put(place, h("div", { class: "side versions" }, this.list.element, this.omissions, h("div", { class: "status" },
       h("label", {}, this.withNow, "Compare with the newest"), h("label", {}, this.withStatus, "Include status"))), this.pair);
     this.read();
   }
@@ -91,6 +93,7 @@ class Versions {
       await this.past.more(this.signal);
       this.isReading = false;
       this.list.set([...this.past.items]);
+      put(this.omissions, drawOmissions(this.past.omissions));
       if (this.list.at < 0) {
         this.choose();
       }
@@ -110,8 +113,7 @@ class Versions {
       this.list.element.focus();
       this.list.move(at);
     } else if (isOver) {
-      put(this.pair, empty("The log has no record of this object.",
-        "Check the name. Changes older than the log's retention are gone."));
+      put(this.pair, empty("The log has no change of this object.", "If it exists, “Who set what” shows its fields."));
     }
   }
 

@@ -210,7 +210,8 @@ def erased_data_is_stated(cluster):
     expect([one["IMPERSONATOR"] for one in rows] == ["", "admin", "admin"]
            and rows[1]["FIELDS"] == "", rows)
     has(omitted(cluster, *words)["erased"], "default/erased")
-    has(omitted(cluster, "images", "--since", "9d")["retention"], "does not reach back")
+    expect("retention" not in omitted(cluster, "images", "--since", "9d"),
+           "the time before the cluster is no loss")
     expect("retention" not in omitted(cluster, "images"), "the log is complete")
 
 

@@ -77,7 +77,8 @@ def check_revisions(group, kept, lost):
     for period, count in ("from=" + kept, 1), ("to=" + lost, 1), ("from=" + new, 0):
         for report in "changes?", "images?", "who-can?verb=get&type=secrets&":
             text = group.ask(2, "GET", "/record/" + report + period)[1]
-            expect(text.count("restored from a backup") == count, (period, text))
+            for notes in json.loads(text)["omitted"], json.loads(text)["coverage"]:
+                expect(str(notes).count("restored from a backup") == count, (period, text))
     group.run(2, "log", "verify", "--decisions")
 
 

@@ -106,7 +106,9 @@ def a_range_limits_the_changes(here, view, created, edited):
     view.wait_for("1 change after revision %s and up to revision %s." % (created, edited))
     expect_equal(texts(view, ".row .who"), ["bob"])
     view.click(".period button", "7 days")
-    view.wait_for("the range starts at the oldest revision")
+    view.wait_for("4 changes after")
+    view.wait_for("History since")
+    expect_equal([text for text in texts(view, ".notice") if text], [])  # The cluster is younger.
     expect_equal(texts(view, ".row .who")[:3], ["cy", "bob", "ann"])
     # Read as UTC, this time would lie in the future and select nothing.
     stamp = here.kubectl("get", "ns/shop", "-o", "jsonpath={.metadata.creationTimestamp}")

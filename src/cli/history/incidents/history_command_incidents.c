@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "cli/history/incidents/incident_logs.h"
+#include "cli/history/queries/coverage_notes.h"
 #include "cli/output/word_wrap.h"
 #include "history/replay/authors/impersonation.h"
 #include "schema/history/history_field.h"
@@ -440,7 +441,8 @@ static void write_incidents(struct history_printer *writing, const struct doc *a
         write_incident(writing, item, answer);
     }
     if (tree_count(items) == 0) {
-        text_table_format(&writing->table, "No incidents since %.*s.",
+        text_table_format(&writing->table, "No incidents %ssince %.*s.",
+            coverage_notes_has(answer, NULL) ? "found " : "",
             TEXT_OF(GET_TEXT(answer, IncidentsResult.from.time)));
         text_table_end_line(&writing->table);
         add_line(writing, "checked:",

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cli/output/word_wrap.h"
 #include "schema/history/history_field.h"
+#include "state/mirror.h"
 
 const struct doc *coverage_notes_of(const struct doc *answer)
 {
@@ -34,6 +35,43 @@ void coverage_notes_print(const struct doc *omissions)
             word_wrap_format(
                 stderr, "Warning: %.*s.", TEXT_OF(GET_TEXT(omission, Omission.message)));
         }
+    }
+}
+
+void coverage_notes_print_answer(const struct doc *answer)
+{
+    const struct doc *oldest = GET(answer, HistoryResult.oldest);
+    const struct bytes clamped = GET_TEXT(answer, RangeResult.clamped);
+    struct error sentence = {0};
+
+    if (oldest != NULL && !HAS(answer, CoveredResult.coverage)) {
+        (void)coverage_start_fail(
+            &(struct coverage_start){.revision = (uint64_t)GET_INT(oldest, HistoryPoint.revision),
+                .time_ms = mirror_time_ms(oldest, KEY_OF(HistoryPoint.time)),
+                .is_truncated = true},
+            "part of the period is ", &sentence);
+        word_wrap_format(stderr, "Warning: %s.", sentence.text);
+    } else if (clamped.size > 0 && !coverage_notes_has(answer, "retention")) {
+        word_wrap_format(
+            stderr, "The start time is %.*s: starting at the oldest revision.", TEXT_OF(clamped));
+    }
+    coverage_notes_print(coverage_notes_of(answer));
+}
+
+void coverage_notes_merge(struct tree *tree, const struct doc *earlier, struct doc *page)
+{
+    struct doc *covered = tree_member(page, KEY_OF(CoveredResult.coverage));
+    const struct doc *own = GET(covered, Coverage.missing);
+    struct doc missing = own != NULL ? tree_shallow(tree, own) : doc_array();
+
+    FOR_EACH (omission, GET_LIST(earlier, CoveredResult.coverage.missing)) {
+        if (!TEXT_IS(omission, Omission.reason, "limit") && !tree_has(&missing, omission)) {
+            tree_append(tree, &missing, *omission);
+        }
+    }
+    if (covered != NULL && missing.count > 0) {
+        SET_FIELD(tree, covered, Coverage.missing, missing);
+        SET_FIELD(tree, covered, Coverage.complete, doc_bool(false));
     }
 }
 

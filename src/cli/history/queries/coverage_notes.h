@@ -19,6 +19,12 @@ bool coverage_notes_has(const struct doc *answer, const char *reason);
 /* Warn of each Omission but a limit, for which each command names its own flag. Accepts NULL. */
 void coverage_notes_print(const struct doc *omissions);
 
+/* The same for a whole answer, also one from an older server. */
+void coverage_notes_print_answer(const struct doc *answer);
+
+/* Add to the last `page` of a history what only an `earlier` one lacked. */
+void coverage_notes_merge(struct tree *tree, const struct doc *earlier, struct doc *page);
+
 /* Warn that the requested entries before `first` are left out. */
 void coverage_notes_print_entries(uint64_t first);
 

@@ -12,14 +12,16 @@
 static void add_row(struct history_printer *writing, const struct doc *who, struct bytes text)
 {
     struct text_table *table = &writing->table;
+    const struct bytes bound = GET_TEXT(who, Author.beforeTime);
     long long before = (long long)GET_INT(who, Author.before);
 
     if (before != 0) {
         text_table_format(table, "before %lld", before);
+        text_table_format(table, "%s%.*s", bound.size > 0 ? "by " : "", TEXT_OF(bound));
     } else {
         text_table_format(table, "%lld", (long long)GET_INT(who, Author.revision));
+        text_table_add(table, GET_TEXT(who, Author.time));
     }
-    text_table_add(table, GET_TEXT(who, Author.time));
     history_command_add_author(writing, who);
     text_table_add(table, text);
     text_table_end_line(table);
@@ -81,7 +83,10 @@ static void write_blame(struct history_printer *writing, const struct doc *answe
             write_lines(writing, GET_TEXT(item, BlameItem.path), run);
         }
     }
-    if (deleted != NULL) {
+    if (HAS(deleted, Author.before)) {
+        fprintf(stderr, "The object was deleted before revision %lld.\n",
+            (long long)GET_INT(deleted, Author.before));
+    } else if (deleted != NULL) {
         fprintf(stderr, "The object was deleted at revision %lld.\n",
             (long long)GET_INT(deleted, Author.revision));
     }

@@ -5,6 +5,7 @@
  */
 #include "base/text.h"
 #include "cli/history/history_command.h"
+#include "cli/history/queries/coverage_notes.h"
 #include "cli/output/word_wrap.h"
 #include "schema/history/history_field.h"
 
@@ -30,35 +31,15 @@ static long long last_revision(const struct doc *items)
                : GET_INT(&items->elements[items->count - 1], Change.who.revision);
 }
 
-static void note_omissions(const struct doc *omissions)
-{
-    FOR_EACH (omission, omissions) {
-        NOTE("Warning: %.*s.", TEXT_OF(GET_TEXT(omission, Omission.message)));
-    }
-}
-
-static void note_incomplete(const struct doc *answer)
-{
-    FOR_EACH (omission, GET_LIST(answer, HistoryResult.omitted)) {
-        if (!TEXT_IS(omission, Omission.reason, "permissions")) {
-            NOTE("Warning: %.*s.", TEXT_OF(GET_TEXT(omission, Omission.message)));
-        }
-    }
-}
-
 static void note_release(const struct doc *answer)
 {
     if (GET_BOOL(answer, HistoryResult.more)) {
         NOTE("This release has too many changes to show: select some with TYPE.");
     } else if (GET_BOOL(answer, HistoryResult.restricted)) {
-        NOTE("You see only what you may list. With a role in one namespace, name it with -n.");
+        NOTE("With a role in one namespace, name it with -n.");
     } else if (GET_COUNT(answer, HistoryResult.items) == 0) {
         NOTE("No changes of this release were found.");
     }
-    if (GET_BOOL(answer, HistoryResult.release.truncated)) {
-        NOTE("Warning: the start of this release is no longer retained.");
-    }
-    note_incomplete(answer);
 }
 
 static void note_entry(const struct query_question *question, const struct doc *answer)
@@ -80,7 +61,6 @@ static void note_entry(const struct query_question *question, const struct doc *
             !question->request.all ? "Add --all for automatic changes."
                                    : "reckon log show also lists internal and refused writes.");
     }
-    note_incomplete(answer);
     if (release.size > 0 && !text_begins(release, "apply:")) {
         NOTE("This is part of a release: reckon show %.*s prints all of it.", TEXT_OF(release));
     }
@@ -119,8 +99,7 @@ static bool spans_entries(const struct doc *items)
 
 static void note_history(const struct query_question *question, const struct doc *answer)
 {
-    const struct doc *oldest = GET(answer, HistoryResult.oldest),
-                     *items = GET(answer, HistoryResult.items);
+    const struct doc *items = GET(answer, HistoryResult.items);
 
     if (GET_BOOL(answer, HistoryResult.more) && spans_entries(items)) {
         NOTE("Older changes exist: use --last N to list more, or continue with --to %lld%s.",
@@ -138,20 +117,18 @@ static void note_history(const struct query_question *question, const struct doc
             break;
         }
     }
-    if (oldest != NULL) {
-        NOTE("Changes up to revision %lld (%.*s) are no longer retained. A backup may have them.",
-            (long long)GET_INT(oldest, HistoryPoint.revision),
-            TEXT_OF(GET_TEXT(oldest, HistoryPoint.time)));
-    }
     if (question->request.grep.size > 0 && !question->request.secrets) {
         NOTE("The values of Secrets were not searched: add --show-secrets, which needs "
              "permission to read Secrets.");
     }
-    note_omissions(GET(answer, HistoryResult.omitted));
 }
 
 static void note_why(const struct query_question *question, const struct doc *answer)
 {
+    if (GET_COUNT(answer, WhyResult.steps) == 0) {
+        NOTE("reckon blame names the field manager of each field.");
+        return;
+    }
     if (GET_BOOL(answer, HistoryResult.more)) {
         NOTE("The chain reached its limit: run reckon why on the last object with --to %lld.",
             last_revision(GET(answer, WhyResult.steps)));
@@ -167,10 +144,7 @@ static void note_why(const struct query_question *question, const struct doc *an
 void history_command_print_notes(const struct query_question *question, const struct doc *answer)
 {
     (void)fflush(stdout);
-    if (GET_TEXT(answer, HistoryResult.clamped).size > 0) {
-        NOTE("The start time is %.*s: starting at the oldest revision.",
-            TEXT_OF(GET_TEXT(answer, HistoryResult.clamped)));
-    }
+    coverage_notes_print_answer(answer);
     if (question->request.release.size > 0) {
         note_release(answer);
     } else if (question->request.revision != 0) {
@@ -181,8 +155,4 @@ void history_command_print_notes(const struct query_question *question, const st
     } else if (question->verb == QUERY_WHY) {
         note_why(question, answer);
     }
-    if (question->verb == QUERY_WHY || question->verb == QUERY_BLAME) {
-        note_omissions(GET(answer, HistoryResult.omitted));
-    }
-    note_omissions(GET(answer, IncidentsResult.notChecked));
 }

@@ -3,6 +3,7 @@
  * reckon history --watch: polls for the changes after the last revision that was searched.
  */
 #include <errno.h>
+#include <xxhash.h>
 
 #include "base/auto.h"
 #include "base/env_posix.h"
@@ -11,6 +12,7 @@
 #include "cli/access/admin_api.h"
 #include "cli/history/history_command.h"
 #include "cli/history/kubectl/kubectl_call.h"
+#include "cli/history/queries/coverage_notes.h"
 #include "cli/history/rollback/plan_print.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/word_wrap.h"
@@ -23,6 +25,7 @@ enum { ARENA_MAX = 1 << 30, POLL_MS = 1000, FAILURES_MAX = 30 };
 struct watch {
     struct arguments arguments;
     char cursor[ARGUMENTS_NUMBER_SIZE]; /* The value of --since; empty before the first answer. */
+    uint64_t warned;                    /* A hash of the warnings that were printed last. */
     history_write_fn on_answered;
     struct history_printer printer; /* Kept, so that the columns do not shrink. */
     int write_errno;                /* Why the output failed, or 0. */
@@ -53,6 +56,24 @@ static enum err print_changes(struct watch *watch, struct arena *arena, const st
     return text_table_print(&printer->table);
 }
 
+/* Each poll repeats what is still missing, such as an open gap of a mirror. */
+static void warn_once(struct watch *watch, const struct doc *answer)
+{
+    uint64_t hash = 0;
+
+    FOR_EACH (omission, coverage_notes_of(answer)) {
+        const struct bytes message = GET_TEXT(omission, Omission.message);
+
+        if (!TEXT_IS(omission, Omission.reason, "permissions")) {
+            hash = XXH3_64bits_withSeed(message.base, message.size, hash);
+        }
+    }
+    if (watch->cursor[0] == '\0' || (hash != 0 && hash != watch->warned)) {
+        coverage_notes_print_answer(answer);
+    }
+    watch->warned = hash;
+}
+
 static enum err poll_once(struct watch *watch)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
@@ -67,6 +88,7 @@ static enum err poll_once(struct watch *watch)
             "Changes before the next one are left out: list them with --to %lld.",
             (long long)GET_INT(&items->elements[items->count - 1], HistoryItem.who.revision) - 1);
     }
+    warn_once(watch, &answer);
     if (watch->cursor[0] == '\0') {
         word_wrap_format(stderr, "Watching%s. reckon show REVISION prints a change in full.",
             GET_BOOL(&answer, HistoryResult.restricted) ? " the resources that you may list" : "");

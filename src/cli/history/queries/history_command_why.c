@@ -17,7 +17,8 @@ static const struct {
     {"report", "origin: a node's status report"},
     {"time", "origin: a timer"},
     {"kept", "its cause is no longer retained"},
-    {"unrecorded", "Kubernetes does not record its cause"},
+    {"erased", "its cause was erased"},
+    {"unrecorded", "its cause is not recorded"},
     {"hidden", "you may not read its cause"},
 };
 

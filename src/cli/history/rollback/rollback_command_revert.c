@@ -66,6 +66,34 @@ static bool is_session(const char *text)
                text, "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_.")] == '\0';
 }
 
+/* Refuse to revert a command of which the `history` may lack a part. */
+static enum err check_session(struct rollback *rollback, const struct doc *history)
+{
+    const bool is_visible = GET_BOOL(history, HistoryResult.complete);
+    const bool is_empty = GET_COUNT(history, HistoryResult.items) == 0;
+
+    FOR_EACH (omission, GET_LIST(history, HistoryResult.coverage.missing)) {
+        if (is_empty) {
+            return error_set(&rollback->error, ERR_NOT_FOUND,
+                "--session: \"%s\" is not in the retained log, but %.*s",
+                rollback->arguments->session, TEXT_OF(GET_TEXT(omission, Omission.message)));
+        }
+        /* What a restore has discarded needs no revert. */
+        if (!TEXT_IS(omission, Omission.reason, "restore") &&
+            !(is_visible && TEXT_IS(omission, Omission.reason, "permissions"))) {
+            return error_set(&rollback->error, ERR_CONFLICT,
+                "nothing was changed: the command may have further changes, because %.*s. To "
+                "revert the changes that reckon history --session lists, name their objects and "
+                "give --to and --until",
+                TEXT_OF(GET_TEXT(omission, Omission.message)));
+        }
+    }
+    return is_empty
+               ? error_set(&rollback->error, ERR_NOT_FOUND,
+                     "--session: \"%s\" is not in the retained log", rollback->arguments->session)
+               : ERR_OK;
+}
+
 enum err rollback_command_read_session(
     struct rollback *rollback, const char *session, struct doc *request, struct doc *objects)
 {
@@ -81,6 +109,7 @@ enum err rollback_command_read_session(
     }
     TRY(kubectl_call_history(
         &rollback->call, "history", &query, &rollback->arena, &history, &rollback->error));
+    TRY(check_session(rollback, &history));
     items = GET(&history, HistoryResult.items);
     FOR_EACH (item, items) {
         int64_t revision = GET_INT(item, Change.who.revision);
@@ -90,10 +119,6 @@ enum err rollback_command_read_session(
         }
         first = revision < first ? revision : first;
         last = revision > last ? revision : last;
-    }
-    if (objects->count == 0) {
-        return error_set(&rollback->error, ERR_NOT_FOUND,
-            "--session: \"%s\" is not in the retained log", session);
     }
     SET_FIELD(tree, request, RollbackRequest.to, doc_int(first - 1));
     SET_FIELD(tree, request, RollbackRequest.until, doc_int(last));

@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "history/coverage/coverage.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -68,6 +69,7 @@ struct doc incidents_describe(struct incident_search *search, const struct past_
         query.flags &= ~(unsigned)QUERY_SECRETS;
     }
     if (incidents_may_read(search, change->key, change->revision)) {
+        coverage_check_change(query.coverage, change);
         incidents_fail(
             search, query_describe(&query, &search->tree, &search->scratch, change, &item));
     }
@@ -82,6 +84,8 @@ struct diff incidents_diff(struct incident_search *search, const struct object *
     struct tree work;
 
     query.flags &= ~(unsigned)QUERY_SECRETS;
+    coverage_check_object(query.coverage, before);
+    coverage_check_object(query.coverage, after);
     tree_init(&work, arena);
     incidents_fail(search, query_compare(&query, &work, before, after, DIFF_LEAVES, &diff));
     incidents_fail(search, work.err);

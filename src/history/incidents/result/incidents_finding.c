@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "history/coverage/coverage.h"
 #include "history/query/query_why.h"
 #include "schema/history/history_field.h"
 #include "state/object_peek.h"
@@ -59,6 +60,20 @@ static bool is_recorded(struct incident_analysis *analysis, const struct inciden
 }
 
 /* -- The finding ------------------------------------------------------------------------------- */
+
+/* Whether `revision` lies in history that the log has lost. */
+static bool is_expired(const struct incident_search *search, uint64_t revision)
+{
+    const struct coverage *coverage = search->query->coverage;
+
+    return revision <= search->oldest.revision && coverage != NULL && coverage->start.is_truncated;
+}
+
+/* Whether a change that no working pod ran with can lie there. */
+static bool has_expired_candidates(const struct incident_analysis *analysis)
+{
+    return analysis->state != NULL && is_expired(analysis->search, incidents_unproven(analysis));
+}
 
 static struct doc explain_nothing(struct incident_analysis *analysis)
 {
@@ -143,8 +158,6 @@ static struct incident_candidate choose_cause(
 
 static void record_gaps(struct incident_analysis *analysis)
 {
-    struct incident_search *search = analysis->search;
-
     if (incidents_is_running(analysis) || analysis->report.symptom == SYMPTOM_REPORTED) {
         incidents_record_gap(analysis,
             analysis->has_log
@@ -154,7 +167,7 @@ static void record_gaps(struct incident_analysis *analysis)
     if (analysis->report.symptom == SYMPTOM_IMAGE_PULL) {
         incidents_record_gap(analysis, "the registry and its images");
     }
-    if (analysis->state != NULL && incidents_unproven(analysis) <= search->oldest.revision) {
+    if (has_expired_candidates(analysis)) {
         incidents_record_gap(analysis, "changes before the retained history");
     }
 }
@@ -204,6 +217,10 @@ void incidents_conclude(struct incident_analysis *analysis, struct incident_diag
             SET_FIELD(tree, &other->item, IncidentChange.equallyLikely, doc_bool(true));
         }
         tree_append(tree, &others, other->item);
+    }
+    if (is_expired(analysis->search, analysis->incident->onset.revision) ||
+        (has_expired_candidates(analysis) && !TEXT_IS(&finding, Incident.confidence, "certain"))) {
+        SET_FIELD(tree, &finding, Incident.truncated, doc_bool(true));
     }
     SET_TEXT(tree, &finding, Incident.probe, analysis->probe);
     if (others.count > 0) {

@@ -12,6 +12,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/try.h"
+#include "history/coverage/coverage.h"
 #include "history/replay/index/log_filter.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
@@ -456,6 +457,24 @@ static void scan_earlier(struct scan *scan)
     }
 }
 
+/* A symptom from before the retained log may have outlasted its grace period, even if the retained
+ * part of it is too short to count as an incident. */
+static void check_coverage(const struct scan *scan)
+{
+    const struct incident_search *search = scan->search;
+    struct bytes key;
+    void *value;
+
+    for (uint32_t at = 0; map_next(&scan->intervals, &at, &key, &value);) {
+        const struct incident *interval = value;
+
+        if (interval->end.revision == 0 && interval->start.revision <= search->oldest.revision &&
+            search->request->from.time_ms < search->oldest.time_ms + incidents_grace_ms(interval)) {
+            coverage_add_earlier(search->query->coverage, INCIDENTS_TRUNCATED);
+        }
+    }
+}
+
 void incidents_scan(struct incident_search *search)
 {
     static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
@@ -463,5 +482,6 @@ void incidents_scan(struct incident_search *search)
 
     map_init(&scan.intervals, seed, INCIDENTS_INTERVALS_MAX);
     scan_earlier(&scan);
+    check_coverage(&scan);
     scan_period(&scan);
 }

@@ -79,12 +79,15 @@ enum err rollback_release_read(struct rollback_release *release, const struct pa
     }
     release->arena.size_max = ARENA_MAX;
     release->is_found = true;
-    release->is_truncated = found->is_truncated;
+    /* Without a revision, the reference means the sync that this one repeats. */
+    release->is_truncated = found->is_truncated || (found->is_repeat && reference.revision == 0 &&
+                                                       release->start.is_truncated);
     release->id = release_format(found, RELEASE_EXACT, tree.arena);
     release->record = copy(&tree, found->record);
     release->objects = release->revisions = doc_array();
     release->to = found->first - 1;
     TRY(release_finder_changes(&finder, found, &changes));
+    release->has_erased = changes.has_erased;
     for (uint32_t i = 0; i < changes.count; i++) {
         if (changes.items[i].role == RELEASE_MEMBER) {
             TRY(add_member(release, &tree, &changes.items[i]));

@@ -23,6 +23,7 @@ struct rollback_release {
     struct view *types;           /* A reference to the current state. */
     /* The result of a read. */
     bool is_read, is_found, is_truncated;
+    bool has_erased;             /* A purge may have hidden that a change belongs to it. */
     struct coverage_start start; /* Of the log. */
     struct arena arena;
     struct bytes id;      /* The name that never comes to mean another release. */

@@ -193,11 +193,11 @@ TEST_WITH(an_absence_names_what_is_missing, begin, end)
     struct error error = {0};
 
     coverage_add_earlier(&coverage, "it may be ");
-    assert_int_equal(coverage_fail_absent(&coverage, COVERAGE_ANY, what, &error), ERR_NOT_FOUND);
+    assert_int_equal(coverage_fail_absent(&coverage, what, &error), ERR_NOT_FOUND);
     assert_string_equal(error.text, "there is none");
     coverage.start.is_truncated = true;
     coverage_add_earlier(&coverage, "it may be ");
-    assert_int_equal(coverage_fail_absent(&coverage, COVERAGE_ANY, what, &error), ERR_NOT_FOUND);
+    assert_int_equal(coverage_fail_absent(&coverage, what, &error), ERR_NOT_FOUND);
     assert_true(text_begins(bytes_of_string(error.text),
         "there is none, but it may be older than the retained history: the oldest is"));
 }

@@ -242,7 +242,9 @@ TEST_WITH(fields_older_than_the_log_are_blamed_on_their_field_manager, set_up, t
     history_rig_trim(&past, 2);
     answer = blame(rig, 0);
     assert_who(&answer, "spec.replicas", "user", "kubectl");
-    assert_who(&answer, "spec.replicas", "time", "2026-01-02T03:04:05Z");
+    assert_who(&answer, "spec.replicas", "authorSource", "fieldManager");
+    assert_who(&answer, "spec.replicas", "managerTime", "2026-01-02T03:04:05Z");
+    assert_who(&answer, "spec.replicas", "time", "");
     assert_who(&answer, "spec.paused", "user", "");
 }
 

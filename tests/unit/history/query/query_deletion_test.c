@@ -87,14 +87,15 @@ TEST_WITH(blame_and_diff_name_the_user_who_asked, set_up, tear_down)
     assert_item(&diff, "items.0", "deleted", "bob");
 }
 
-TEST_WITH(without_the_request_the_removal_has_its_own_author, set_up, tear_down)
+TEST_WITH(a_deletion_whose_request_has_expired_has_no_known_author, set_up, tear_down)
 {
     struct doc answer = ask(QUERY_DIFF, "3");
 
     assert_item(&answer, "items.0", "deleted", "operator");
     history_rig_trim(&past, 4);
     answer = ask(QUERY_BLAME, "");
-    assert_true(text_is(tree_text(tree_at(&answer, "deleted"), "user"), "operator"));
+    assert_null(tree_at(&answer, "deleted.user"));
+    assert_int_equal(tree_int(tree_at(&answer, "deleted"), "before"), 5);
     answer = ask(QUERY_WHY, "");
     assert_true(text_is(tree_text(tree_at(&answer, "steps.0"), "end"), "kept"));
 }

@@ -25,7 +25,7 @@ TEST(a_query_is_answered_in_json_or_text)
     static const struct {
         const char *type, *answer, *error;
         enum err result;
-    } cases[] = {{"cm", "{\"items\":[]}", "", ERR_OK},
+    } cases[] = {{"cm", "{\"items\":[],\"coverage\":{\"complete\":true", "", ERR_OK},
         {"xy", "", "unknown resource type \"xy\"", ERR_INVALID}};
     struct store_rig rig;
     struct past_host *host;
@@ -46,7 +46,7 @@ TEST(a_query_is_answered_in_json_or_text)
         assert_int_equal(query_host_submit(host, &asked), ERR_OK);
         posix_world_run_until(&rig.world, &answers, i + 1);
         assert_int_equal(asked.result, cases[i].result);
-        assert_true(text_is(buffer_bytes(&asked.answer), cases[i].answer));
+        assert_true(text_begins(buffer_bytes(&asked.answer), cases[i].answer));
         assert_string_equal(asked.error.text, cases[i].error);
         buffer_deinit(&asked.answer);
     }

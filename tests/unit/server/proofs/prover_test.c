@@ -113,7 +113,7 @@ TEST_WITH(entries_dropped_by_retention_stay_in_the_merkle_tree, set_up, tear_dow
     history_rig_trim(&rig, 600);
     assert_proved(ARCHIVED, 512, &old);
     assert_int_equal(ask("proof/1"), ERR_GONE);
-    assert_string_equal(error.text, "entry 1 is older than the retained history");
+    assert_non_null(strstr(error.text, "entry 1 is older than the retained history: the oldest"));
 }
 
 TEST_WITH(a_witness_gets_a_proof_from_its_last_checkpoint, set_up, tear_down)

@@ -693,7 +693,8 @@ TEST_WITH(a_mirror_offers_no_undo_of_a_secret_whose_values_it_lacks, setup, tear
     struct past_point point;
     struct doc answer;
 
-    (void)put_key(object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME), "{}");
+    (void)put_key(
+        object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME), "status: {gaps: []}");
     (void)put(KIND_SECRET, "data", "login", "data: {KEY: " MIRROR_OMITTED "YWFh}");
     run(&db, db.container);
     (void)put(KIND_SECRET, "data", "login", "data: {KEY: " MIRROR_OMITTED "YmJi}");

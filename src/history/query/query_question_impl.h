@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Declarations shared by the parts of query_question.h.
+ *
+ * Owner    query_question.c; only the files query_question*.c include this.
+ */
+#ifndef HISTORY_QUERY_QUERY_QUESTION_IMPL_H
+#define HISTORY_QUERY_QUERY_QUESTION_IMPL_H
+
+#include "history/coverage/coverage.h"
+#include "history/query/query_question.h"
+#include "history/releases/release.h"
+
+/* A question that is being answered. Errors that come with a message have it in `error`. */
+struct question_run {
+    const struct query_question *question;
+    const struct history_query *query; /* Its `coverage` is set. */
+    struct query_subject subject;
+    struct coverage_period period;
+    uint64_t after, to; /* The period as for a past_walk. */
+    struct arena *arena;
+    struct error *error;
+};
+
+/* -- query_question_period.c ------------------------------------------------------------------- */
+
+/* Resolve `text`, a point in time. ERR_INVALID and ERR_NOT_FOUND come with a message. */
+MUST_USE enum err query_question_find_point(
+    const struct question_run *run, struct bytes text, struct past_point *out_point);
+
+/* Set the period from the parameters. Errors as above, and ERR_GONE. */
+MUST_USE enum err query_question_find_period(struct question_run *run);
+
+/* Set the period to that of a release, and limit the query to it. */
+MUST_USE enum err query_question_find_release(
+    struct question_run *run, const struct release_reference *reference);
+
+/* -- query_question_coverage.c ----------------------------------------------------------------- */
+
+/* Add to `answer` what it covers. Errors as past_changes(). */
+MUST_USE enum err query_question_describe(struct question_run *run, struct doc *answer);
+
+/* Set `out_error` to the statement `what`, that the whole log lacks something, and to why it may
+ * have existed anyway. Returns ERR_NOT_FOUND, or errors as past_changes(). */
+MUST_USE enum err query_question_fail_absent(
+    const struct question_run *run, struct bytes what, struct error *out_error);
+
+/* -- query_question_session.c ------------------------------------------------------------------ */
+
+/* Narrow `period` to that of the kubectl command whose changes `answer` lists, and look for those
+ * that it could not list. Errors as past_changes(). */
+MUST_USE enum err query_question_check_session(
+    const struct question_run *run, struct coverage_period *period, struct doc *answer);
+
+/* -- query_question_subject.c ------------------------------------------------------------------ */
+
+/*
+ * If `answer` has no items because its subject never existed, say so in its member "unknown". Users
+ * who may not read the subject are not told. Errors as past_changes().
+ */
+MUST_USE enum err query_question_check_subject(const struct question_run *run, struct doc *answer);
+
+/* -- query_question_history.c ------------------------------------------------------------------ */
+
+/* Run a history query. ERR_INVALID comes with a message; other errors as query_history_run(). */
+MUST_USE enum err query_question_run_history(
+    const struct question_run *run, uint32_t count_max, struct doc *out_result);
+
+/* Whether the server added the write to the request: an internal record such as a node port's, a
+ * Service's address, or an apply's deadline. */
+bool query_question_is_side_effect(const struct view *types, const struct past_change *change);
+
+#endif

@@ -1,0 +1,136 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""Asks the same questions of logs that have lost history, and of one that has forgotten nothing.
+
+A server works for some weeks. Copies of it then lose history to retention, purges, redactions and
+a restore, and a mirror of it has a gap. Each answer must equal that of the complete log, or say
+what is missing. oracle.py has the rules. The seed draws the work, the losses and the questions.
+"""
+
+import argparse
+import os
+import pathlib
+import random
+import shutil
+import sys
+
+from tests.coverage import manual, mirror_gap, pages, workload
+from tests.coverage.losses import Loser
+from tests.coverage.oracle import Oracle
+from tests.coverage.questions import Questions
+from tests.coverage.record import Record
+from tests.coverage.servers import DAY_S, KEEP_ALL, Clock, Server
+from tests.e2e import browser, server_group
+from tests.e2e.server_group import expect
+from tests.history.specification import Specification
+from tests.programs import harness
+from tests.support import seeds
+from tests.support.polling import wait_for
+
+FAILURES_SHOWN = 8
+# The routes that read no history.
+OTHER_ROUTES = {"apply", "confirm", "getDeadline", "importObjects", "getServer"}
+
+
+def work(server, library, dice):
+    """Run the workload, which ends about now. Returns the Record and the stopped server's data."""
+    steps, backup = workload.plan(dice), server.folder / "backup"
+    clock = Clock(server.folder / "clock", library, DAY_S + sum(pause for _, pause in steps))
+    server.start(*KEEP_ALL, "--backup-to", backup, environment=clock.environment)
+    server.check("reckon backup key --data data > backup.key")
+    done = workload.Workload(server, clock, dice)
+    done.run(steps)
+    Loser.write_raft_snapshot(server)
+    # Otherwise it would become so in each copy. A jump of the clock restarts its grace period.
+    wait_for("the node is unreachable", lambda: done.wait(2) or server.get(
+        "/api/v1/nodes/node1")["spec"].get("taints"))
+    done.edit("app")
+    end, last = server.revision(), server.metric("log_commit_index")
+    wait_for("the backup is complete", lambda: server.metric("backup_index") >= last)
+    server.stop()
+    original = shutil.copytree(server.data, server.folder / "original")
+    server.start(*KEEP_ALL)
+    for user in "viewer", "ann":
+        server.check("reckon kubeconfig --data data --user {0} > ../{0}.kubeconfig".format(user))
+    return Record(server, done, end), original
+
+
+class Run:
+    def __init__(self, options, folder, server, dice):
+        self.options, self.folder, self.dice = options, folder, dice
+        self.record, original = work(server, options.clock_shift, dice)
+        self.loser = Loser(self.record, original, options.cut_log, dice)
+        self.specification = Specification(server.client)
+        self.failures, self.seen, self.count = [], set(), 0
+
+    def compare(self, name, lose, is_erased, *more):
+        with Server(self.options.reckon, self.folder / name) as copy:
+            loss = lose(copy)
+            for erase in self.dice.sample((self.loser.purge, self.loser.redact), 2 * is_erased):
+                erase(copy, loss)
+            print("%s: %s" % (name, loss), flush=True)
+            self.observe(copy.client)
+            oracle = Oracle(self.record, copy, loss)
+            questions = Questions(oracle, self.dice, self.failures)
+            questions.ask_all(self.options.rounds)
+            for run in more:
+                run(questions)
+            self.seen |= oracle.seen
+            self.count += questions.count
+
+    def observe(self, client):
+        """Note the routes that are asked. Validating each response would double the time."""
+        def noting_fetch(method, path, *others, **options):
+            if path.startswith("/record/"):
+                self.specification.seen.add(
+                    self.specification.find(method, path.partition("?")[0])["operationId"])
+            return fetch(method, path, *others, **options)
+
+        fetch, client.fetch = client.fetch, noting_fetch
+
+    def compare_all(self):
+        loser, dice, backup = self.loser, self.dice, self.record.server.folder / "backup"
+        self.compare("command", lambda copy: loser.trim(copy, "commands"), False)
+        self.compare("release", lambda copy: loser.trim(copy, "releases"), dice.random() < 0.3)
+        self.compare("erased", lambda copy: loser.trim(copy, "anywhere"), True)
+        self.compare("restored", lambda copy: loser.restore(copy, backup, dice.random() < 0.5),
+                     dice.random() < 0.3)
+        self.compare("aged", lambda copy: loser.expire(copy, "anywhere"), False, pages.run,
+                     manual.run)
+        mirror_gap.run(self.record.server, self.options.reckon, dice, self.observe, self.failures)
+
+    def check_reach(self):
+        routes = {one["operationId"] for one in self.specification.operations().values()}
+        expect(routes - self.specification.seen == OTHER_ROUTES,
+               "every route is compared, or is listed in OTHER_ROUTES: %s"
+               % (routes - self.specification.seen - OTHER_ROUTES))
+        wanted = {"complete", "retention", "restore", "permissions", "expired", "plan"}
+        expect(wanted <= self.seen, "the questions reach %s" % (wanted - self.seen))
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    for program in "reckon", "cut_log", "clock_shift":
+        parser.add_argument(program, type=os.path.realpath)
+    parser.add_argument("--offset", type=int, default=0, help="add this to the seed")
+    parser.add_argument("--rounds", type=int, default=1, help="ask this many times as much")
+    options = parser.parse_args()
+    if browser.missing():
+        print("not tested: there is no " + browser.missing()[0])
+        return 77
+    harness.enter("helm")
+    dice = random.Random(seeds.choose() + options.offset)
+    with server_group.memory_folder() as name:
+        with Server(options.reckon, pathlib.Path(name, "complete")) as server:
+            run = Run(options, pathlib.Path(name), server, dice)
+            try:
+                run.compare_all()
+            finally:
+                print(*run.failures[:FAILURES_SHOWN], "%d questions, %d wrong answers; seen: %s" % (
+                    run.count, len(run.failures), sorted(run.seen)), sep="\n\n")
+            run.check_reach()
+    return int(bool(run.failures))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Takes history from a copy, in the ways in which a cluster loses it, and records the Loss."""
+
+import re
+import subprocess
+import time
+
+from tests.coverage.record import Loss, key_of, seconds
+from tests.coverage.servers import ADDRESS, DAY_S, KEEP_ALL
+from tests.coverage.workload import LEAKS
+from tests.e2e.server_group import expect
+from tests.support.polling import wait_for
+
+
+class Loser:
+    """`original` is the data directory of the complete server, as it was after the workload."""
+
+    def __init__(self, record, original, cut_log, dice):
+        self.record, self.original, self.cut_log, self.dice = record, original, cut_log, dice
+
+    def choose_cut(self, place, last=None):
+        """The change after which the log is cut. The last of its place stays."""
+        record = self.record
+        bounds = (record.begin, last or record.end)
+        if place != "anywhere":
+            bounds = self.dice.choice(list(getattr(record, place).values()))
+        changes = record.by_users(*bounds) if place != "anywhere" else record.select(*bounds)
+        if place == "releases":  # Helm's last write ends the release, or supersedes the one before.
+            changes = changes[:-1] if changes[-1]["change"] == changes[-2]["change"] else changes
+        return self.dice.choice(changes[:-1])["who"]
+
+    def cut(self, copy, who, *more):
+        subprocess.run([self.cut_log, copy.data, str(who["entry"]), *more], check=True)
+
+    def find_edge(self, copy, loss):
+        """Retention drops whole groups of entries, and may have a snapshot of its own to stop at.
+        """
+        first = copy.ask("/at/1/api/v1/namespaces")
+        if first.code == 200:  # The cut lies in the first group.
+            return
+        loss.edge = copy.get("/record/history", limit=1)["coverage"]["oldest"]["revision"]
+        loss.edge_time = seconds(re.search(r"revision \d+, ([\dTZ:-]+)", first.body["message"])[1])
+        loss.edge_entry = int(re.search(r"the oldest is entry (\d+)", copy.shell(
+            "reckon log export --format audit --to 1 --data data").stderr)[1]) - 1
+        expect(self.record.point(loss.edge).time <= loss.edge_time
+               <= self.record.point(loss.edge + 1).time, ("the edge has its true time", loss))
+
+    def trim(self, copy, place):
+        loss, who = Loss(), self.choose_cut(place)
+        copy.copy_from(self.original)
+        self.cut(copy, who, "trim")
+        copy.start(*KEEP_ALL)
+        self.find_edge(copy, loss)
+        expect(loss.edge_entry <= who["entry"], ("nothing later is lost", loss, who))
+        return loss
+
+    def expire(self, copy, place):
+        """The server's own retention removes what is older than some days."""
+        def has_expired():
+            copy.ask("/api/v1/namespaces/default/events", body={
+                "metadata": {"generateName": "tick-"}, "involvedObject": {"namespace": "default"}})
+            return copy.ask("/at/1/api/v1/namespaces").code == 410
+
+        loss, who = Loss(), self.choose_cut(place, self.record.by_users()[-2]["who"]["revision"])
+        days = int((time.time() - seconds(who["time"]) - 60) // DAY_S)
+        copy.copy_from(self.original)
+        self.cut(copy, who)
+        copy.start("--retention-days", days)
+        wait_for("old entries expire", has_expired)
+        copy.stop()
+        copy.start(*KEEP_ALL)
+        self.find_edge(copy, loss)
+        expect(loss.edge_time < time.time() - days * DAY_S, ("nothing younger is lost", loss))
+        return loss
+
+    def restore(self, copy, backup, is_cut):
+        record = self.record
+        entry = self.dice.choice(record.by_users(record.end // 2)[:-1])["who"]["entry"]
+        loss = Loss(last=record.point(record.entries[entry]["revision"]).revision)
+        copy.check("reckon restore {0} --backup-key {0}.key --to {1} --data data --advertise "
+                   "{2}".format(backup, loss.last, ADDRESS))
+        copy.start(*KEEP_ALL)
+        if is_cut:
+            self.write_raft_snapshot(copy)
+            copy.stop()
+            self.cut(copy, self.choose_cut("anywhere", loss.last - 5), "trim")
+            copy.start(*KEEP_ALL)
+            self.find_edge(copy, loss)
+        return loss
+
+    @staticmethod
+    def write_raft_snapshot(server):
+        """A purge has one written. No query sees this object."""
+        entry = server.metric("log_commit_index") + 1
+        server.check("reckon object put /scratch/a/b --data data")
+        last = server.metric("log_commit_index")
+        shown = server.check("reckon log show --from %d --to %d --data data" % (entry, last))
+        entry = int(re.findall(r"(?m)^ *(\d+) ", shown.partition("scratch")[0])[-1])
+        server.check("reckon object delete /scratch/a/b --data data && "
+                     "reckon log purge %d --yes --data data" % entry)
+        wait_for("there is a Raft snapshot", lambda: server.metric("log_snapshot_index") >= last)
+
+    def purge(self, copy, loss):
+        """One write of a command, a release or anything else, and one read of a Secret."""
+        record = self.record
+        place = self.dice.choice((record.commands, record.releases, {0: (record.begin, None)}))
+        writes = [item for item in record.by_users(*self.dice.choice(list(place.values())))
+                  if loss.edge < item["who"]["revision"] <= (loss.last or record.end)
+                  and key_of(item)[0] in ("configmaps", "secrets", "rolebindings")]
+        reads = [item["who"]["entry"] for item in record.server.get(
+            "/record/reads", type="secrets", to=loss.last or record.end)["items"]
+            if item["who"]["entry"] > loss.edge_entry]
+        entries = [self.dice.choice(writes)["who"]["entry"]] if writes else []
+        for entry in entries + self.dice.sample(reads, min(1, len(reads))):
+            done = copy.shell("reckon log purge %d --yes --data data" % entry)
+            # The first version after a redacted value cannot be purged.
+            expect(done.returncode == 0 or "redact" in done.stderr, done)
+            if done.returncode == 0:
+                loss.purged.add(entry)
+                self.taint(loss, [item for item in record.changes if item["who"]["entry"] == entry])
+
+    def redact(self, copy, loss):
+        value = self.dice.choice(LEAKS)
+        done = copy.shell("reckon redact --value-stdin --yes --data data", text=value)
+        changes = [item for item in self.record.select(0, loss.last) if value in str(item)]
+        is_live = len(changes) == 1  # The restore has brought the value back.
+        expect(done.returncode == 0 or is_live or not changes
+               or changes[-1]["who"]["revision"] <= loss.edge or loss.purged, done)
+        self.taint(loss, changes)
+
+    @staticmethod
+    def taint(loss, changes):
+        for item in changes:
+            revision = item["who"]["revision"]
+            loss.erased[key_of(item)] = min(revision, loss.erased.get(key_of(item), revision))

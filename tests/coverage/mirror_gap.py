@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Stops a mirror of the complete server for a while, and compares its answers with the source's.
+
+The two count revisions separately, so the test notes both at moments when the mirror is in sync.
+"""
+
+import itertools
+import typing
+
+from tests.coverage.oracle import Wrong, missing, require, same
+from tests.coverage.record import seconds
+from tests.programs.source import Mirror
+from tests.support.polling import wait_for
+
+NAMESPACE = "mirrored"
+MAPS = "/api/v1/namespaces/%s/configmaps" % NAMESPACE
+SCOPE = "type=configmaps&namespace=" + NAMESPACE
+
+
+class Mark(typing.NamedTuple):
+    source: int
+    mirror: int
+    is_after_gap: bool
+
+
+class Pair:
+    def __init__(self, source, mirror, dice):
+        self.source, self.mirror, self.dice = source, mirror, dice
+        self.marks, self.serials = [], itertools.count()
+
+    def write(self, path, body=None, method=None):
+        answer = self.source.ask(path, body=body, method=method)
+        require(answer.code < 300, "the source takes a write", answer)
+
+    def edit(self, name=None):
+        value = str(next(self.serials))
+        self.write(MAPS + "/" + (name or self.dice.choice("ab")), {"data": {"k": value}}, "PATCH")
+        return value
+
+    def mark(self, is_after_gap):
+        """Make some changes, and wait until the mirror has them."""
+        for _ in range(self.dice.randint(1, 3)):
+            self.edit()
+        value = self.edit("a")
+        seen = self.mirror.wait("it has the change", MAPS + "/a",
+                                lambda one: one.get("data") == {"k": value})
+        self.marks.append(Mark(self.source.revision(), int(seen["metadata"]["resourceVersion"]),
+                               is_after_gap))
+
+
+def facts(answer):
+    return [(one["object"]["name"], one["change"], one.get("fields")) for one in answer["items"]]
+
+
+def compare_period(pair, route, start, end):
+    """The gap begins a little before the mirror stops, so an earlier period may touch it."""
+    got = pair.mirror.client.get("/record/%s?%s&from=%d&to=%d" % (
+        route, SCOPE, start.mirror, end.mirror))
+    want = pair.source.get("/record/" + route, type="configmaps", namespace=NAMESPACE,
+                           to=end.source, **{"from": start.source})
+    has_gap = end.is_after_gap and not start.is_after_gap
+    notes = [one for one in missing(got, {"mirror"}) if "from" in one]
+    require(has_gap <= bool(notes) <= (not start.is_after_gap), "it names the gap if that matters",
+            route, start, end, got["coverage"])
+    if route == "diff":  # The net change is right in spite of the gap.
+        got, want = ({"items": [{**item, "fields": [(field["path"], field.get("after"))
+                                                    for field in item["fields"]]}
+                                for item in one["items"]]} for one in (got, want))
+    if route == "diff" or not has_gap:
+        same(facts(got), facts(want), "%s from %s to %s" % (route, start, end))
+    else:
+        values = [field.get("after") for _, _, fields in facts(want) for field in fields or ()]
+        require(all(field.get("after") in values for _, _, fields in facts(got)
+                    for field in fields or ()), "it invents no value", got)
+
+
+def compare_gap(pair, gap):
+    client, middle = pair.mirror.client, gap["from"]
+    for route in "history", "blame", "why":
+        code, got = client.send("GET", "/record/%s?%s&name=brief" % (route, SCOPE))
+        text = got.get("unknown") or got.get("message")
+        require(text is None or ", but the mirror" in text, "an absence names the mirror", got)
+    for route in ("history?" + SCOPE, "incidents?namespace=" + NAMESPACE, "images?image=nginx",
+                  "who-can?verb=get&type=secrets&from=-1h", "reads?type=secrets",
+                  "blame?name=c&" + SCOPE):
+        got = client.get("/record/" + route)
+        require(any(seconds(one.get("from", "1970-01-01T00:00:00Z")) == int(seconds(middle))
+                    or seconds(one["to"]) >= int(seconds(gap["to"]))
+                    for one in missing(got, {"mirror"}) if "to" in one), "it names the gap", got)
+    middle = gap["to"].replace("Z", "")[:19] + "Z"
+    if seconds(gap["from"]) < seconds(middle) < seconds(gap["to"]):
+        client.get("/at/%s%s" % (middle, MAPS))
+        require("may have missed" in str(client.warnings()), "a read warns", client.warnings())
+        code, got = client.send("POST", "/record/rollback", {
+            "to": middle, "dryRun": True, "objects": [{"type": "ns", "name": NAMESPACE}]})
+        require(code == 409 and "may have missed" in got["message"], "a rollback is refused", got)
+
+
+def run(source, reckon, dice, observe, failures):
+    def check(compare, *arguments):
+        try:
+            compare(pair, *arguments)
+        except Wrong as wrong:
+            failures.append("on the mirror: %s" % wrong)
+
+    source.enter()
+    config = str(source.folder / "kubeconfig")
+    with Mirror(source.folder / "mirror", config, reckon=reckon) as mirror:
+        pair = Pair(source, mirror, dice)
+        mirror.wait_for_sync()
+        pair.write("/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
+        for name in "abc":
+            pair.write(MAPS, {"metadata": {"name": name}})
+        pair.mark(False)
+        pair.mark(False)
+        mirror.stop()
+        pair.write(MAPS, {"metadata": {"name": "brief"}})
+        for name in "abbc":
+            pair.edit(name)
+        pair.write(MAPS + "/brief", method="DELETE")
+        mirror.start()
+        observe(mirror.client)
+        gap = wait_for("the gap is closed", lambda: (
+            last := mirror.client.get("/record/mirror")["gaps"][-1]).get("to") and last)
+        for _ in range(3):
+            pair.mark(True)
+        for route in "history", "diff", "changes":
+            for start, end in itertools.combinations(pair.marks, 2):
+                check(compare_period, route, start, end)
+        check(compare_gap, gap)
