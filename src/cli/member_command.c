@@ -91,6 +91,7 @@ static void print_status(const struct status_record *record, const char *fork, b
         {"isOverQuota", machine_is_over_quota(&status->state)}, {"auditIndex", record->audit.index},
         {"auditLagSeconds", record->audit.lag_ms / 1000}, {"witnessIndex", record->witness.index},
         {"electionTimeoutMs", status->election_ms}};
+    char since[TIMESTAMP_SIZE + 1];
 
     if (is_json) {
         printf("{\"role\":\"%s\"", status_pack_role(status->role));
@@ -110,6 +111,12 @@ static void print_status(const struct status_record *record, const char *fork, b
     for (size_t i = 0; i < sizeof figures / sizeof figures[0]; i++) {
         printf(
             is_json ? ",\"%s\":%" PRIu64 : "%-18s%" PRIu64 "\n", figures[i].name, figures[i].value);
+    }
+    if (record->history.oldest_revision != 0 && record->history.oldest_ms < TIMESTAMP_MS_MAX) {
+        timestamp_write(record->history.oldest_ms, since);
+        printf(is_json ? ",\"oldestRevision\":%" PRIu64 ",\"oldestTime\":\"%s\""
+                       : "oldestRevision    %" PRIu64 "\noldestTime        %s\n",
+            record->history.oldest_revision, since);
     }
     printf(is_json ? ",\"health\":\"%s\"" : "health            %s\n",
         member_health_name(status->health));

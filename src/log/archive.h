@@ -129,6 +129,7 @@ struct archive_erasure {
     uint64_t segment; /* The newest segment that existed at the start. */
     uint64_t next;    /* An entry or a page, depending on the phase. */
     bool is_done;
+    bool keeps_snapshots; /* Set by the caller if no retained data was erased. */
 };
 
 typedef enum err (*archive_entry_fn)(void *data, const struct archive_entry *entry);
@@ -216,6 +217,10 @@ struct archive_ops {
     enum err (*erase)(struct archive *archive, struct archive_erasure *erasure);
     /* W. Drop entries before `index` (bounded work per call; `out_done` false: call again). */
     enum err (*trim)(struct archive *archive, uint64_t index, bool *out_done);
+    /* W. The same, but also inside a group, and with all historical snapshots before the one at
+     * `snapshot`. A failure may follow a part of the work. NULL: not supported. */
+    enum err (*trim_exactly)(
+        struct archive *archive, uint64_t index, uint64_t snapshot, bool *out_done);
 
     /* W. Pack the next thousand entries or so that are not yet and lie before or at `last`, which
      * nobody writes any more: they take a fraction of the disk. `out_done`: there are none. */

@@ -21,6 +21,7 @@
 #include "log/journal_slot.h"
 #include "log/repair/archive_repair.h"
 #include "log/repair/lmdb_check.h"
+#include "log/retention/archive_split.h"
 #include "log/transfer/archive_export.h"
 
 #define PATH_SIZE 4096
@@ -624,6 +625,7 @@ const struct archive_ops archive_lmdb_ops = {
     .purge_body = archive_lmdb_purge_body,
     .erase = archive_erasure_step,
     .trim = archive_lmdb_trim,
+    .trim_exactly = archive_split_trim,
     .bundle = archive_lmdb_bundle,
     .enable_columns = archive_lmdb_enable_columns,
     .image_begin = archive_lmdb_image_begin,

@@ -49,6 +49,8 @@ struct desk_hooks {
     struct status_audit (*on_audit_asked)(void *data);
     /* The state of its controllers; NULL: it does not tell. */
     struct status_controllers (*on_controllers_asked)(void *data);
+    /* How far back its history reaches; NULL: it does not tell. */
+    struct status_history (*on_history_asked)(void *data);
     /* The state of its erasures; NULL: it does not tell. */
     struct erasure_status (*on_erasure_asked)(void *data);
     /* How the server is with its witness; NULL: there is none. */

@@ -65,6 +65,9 @@ static enum err encode_status(const struct status_call *status, struct buffer *o
     if (options->hooks.on_controllers_asked != NULL) {
         record.controllers = options->hooks.on_controllers_asked(options->data);
     }
+    if (options->hooks.on_history_asked != NULL) {
+        record.history = options->hooks.on_history_asked(options->data);
+    }
     if (options->hooks.on_witness_asked != NULL) {
         record.witness = options->hooks.on_witness_asked(options->data);
     }

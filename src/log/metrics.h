@@ -23,6 +23,7 @@ struct metrics_input {
     uint64_t api_strangers;
     struct status_witness witness;
     struct status_backup backup;
+    struct status_history history;
     uint64_t certificate_end_ms; /* Of this server, since 1970-01-01 UTC. */
     uint64_t authority_end_ms;   /* Of what signed it. */
 };

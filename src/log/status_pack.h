@@ -57,6 +57,13 @@ struct status_controllers {
     char example[STATUS_FAILURE_MAX]; /* One of them, with its error. */
 };
 
+/* How far back the history reaches, as of a few seconds ago. Since version 0.10.0. */
+struct status_history {
+    uint64_t oldest_revision, oldest_ms;    /* The oldest state that can be read; 0: unknown. */
+    uint64_t retention_ms, retention_bytes; /* As configured. */
+    bool is_cut_by_size;                    /* The size limit keeps less than that time. */
+};
+
 struct status_record {
     struct replica_status replica;
     uint64_t archived_index;
@@ -72,6 +79,7 @@ struct status_record {
     struct status_backup backup;
     struct status_audit audit;
     struct status_controllers controllers;
+    struct status_history history;
 };
 
 /* Append one MessagePack array. ERR_TOO_BIG, ERR_NO_MEMORY. */

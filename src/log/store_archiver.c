@@ -2,6 +2,7 @@
 #include "log/store_archiver.h"
 #include "log/repair/scrubber.h"
 #include "log/retention/entry_age.h"
+#include "log/retention/expiry.h"
 #include "log/retention/running_time.h"
 #include "log/store_impl.h"
 
@@ -450,6 +451,10 @@ static void retain_run(struct env_job *job)
     retention->first = 0;
     retention->result =
         store_archiver_trim(store->ops, store->archive, &retention->bounds, &retention->is_more);
+    if (retention->result == ERR_OK && !retention->is_more && retention->bounds.is_replayable) {
+        retention->result =
+            expiry_cut(store->ops, store->archive, &retention->bounds, &retention->is_more);
+    }
     if (has_dropped && !retention->is_more && store->ops->stat(store->archive, &stat) == ERR_OK) {
         retention->first = stat.index_first;
         trace(TRACE_INFO, "store", "retention has removed the entries before %llu",
@@ -479,26 +484,41 @@ static void retain_done(struct env_job *job)
     }
 }
 
+/* The age in wall time from which entries are certainly older than `age_ms`. */
+static uint64_t wall_age(const struct store *store, uint64_t wall_ms, uint64_t age_ms)
+{
+    return wall_ms -
+           running_time_cutoff(store->options.clock, env_now_ms(store->env), wall_ms, age_ms);
+}
+
+struct store_archiver_bounds store_retention_bounds(const struct store *store)
+{
+    const uint64_t wall_ms = env_wall_ms(store->env), retention_ms = store->options.retention_ms;
+    const uint64_t grace_ms = retention_ms < wall_ms ? retention_ms / EXPIRY_GRACE_SHARE : 0;
+    const bool lacks_space =
+        store->is_full || (store_is_full(store) && store_room(store, WRITE_ORDINARY) == 0);
+
+    /* On a full disk nothing can be put on the shelf: then space comes first. */
+    return (struct store_archiver_bounds){.image_index = store->image_index,
+        .now_ms = wall_ms,
+        .age_ms = wall_age(store, wall_ms, retention_ms),
+        .bytes_max = store->options.retention_bytes,
+        .hold = lacks_space ? 0 : store->retention.hold,
+        .is_replayable = store->options.is_replayable && !lacks_space,
+        .retention_ms = retention_ms,
+        .overdue_ms = wall_age(store, wall_ms, retention_ms + grace_ms)};
+}
+
 void store_retain(struct store *store)
 {
     struct store_retention *retention = &store->retention;
-    uint64_t wall_ms = env_wall_ms(store->env);
-    const bool lacks_space =
-        store->is_full || (store_is_full(store) && store_room(store, WRITE_ORDINARY) == 0);
 
     if (retention->is_under_way || store->is_failed || store->is_closing ||
         store->image_index == 0) {
         return;
     }
     retention->is_under_way = true;
-    /* On a full disk nothing can be put on the shelf: then space comes first. */
-    retention->bounds = (struct store_archiver_bounds){.image_index = store->image_index,
-        .now_ms = wall_ms,
-        .age_ms = wall_ms - running_time_cutoff(store->options.clock, env_now_ms(store->env),
-                                wall_ms, store->options.retention_ms),
-        .bytes_max = store->options.retention_bytes,
-        .hold = lacks_space ? 0 : retention->hold,
-        .is_replayable = store->options.is_replayable && !lacks_space};
+    retention->bounds = store_retention_bounds(store);
     retention->job.run = retain_run;
     retention->job.on_done = retain_done;
     env_worker_submit(store->archive_worker, &retention->job);

@@ -14,14 +14,21 @@
 #include "log/archive.h"
 
 struct store_archiver_bounds {
-    uint64_t image_index; /* Nothing at or behind it is dropped. */
-    uint64_t now_ms;      /* Wall time. */
-    uint64_t age_ms;      /* Entries older than this are dropped, */
-    uint64_t bytes_max;   /* or while the archive uses more than this; 0: no bound. */
-    uint64_t hold;        /* Entries from this one on are kept, however old; 0: no such entry. */
-    bool is_replayable;   /* What is left must begin where it can be played from (archive.h, the
-                             shelf). */
+    uint64_t image_index;  /* Nothing at or behind it is dropped. */
+    uint64_t now_ms;       /* Wall time. */
+    uint64_t age_ms;       /* Entries older than this are dropped, */
+    uint64_t bytes_max;    /* or while the archive uses more than this; 0: no bound. */
+    uint64_t hold;         /* Entries from this one on are kept, however old; 0: no such entry. */
+    bool is_replayable;    /* What is left must begin where it can be played from (archive.h, the
+                              shelf). */
+    uint64_t retention_ms; /* As configured; `age_ms` also allows for a wrong clock. */
+    uint64_t overdue_ms;   /* As `age_ms`, for retention/expiry.h. */
 };
+
+struct store;
+
+/* What retention would go by now. Loop thread. */
+struct store_archiver_bounds store_retention_bounds(const struct store *store);
 
 /* Drop a bounded number of the oldest entries that are out of `bounds`. `out_more`: something was
  * dropped, there may be more. Archive worker. */

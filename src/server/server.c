@@ -209,6 +209,11 @@ static struct status_witness on_witness_asked(void *data)
     return witness_keeper_stat(((struct server *)data)->record.witness);
 }
 
+static struct status_history on_history_asked(void *data)
+{
+    return ((struct server *)data)->record.expiry.status;
+}
+
 static struct status_audit on_audit_asked(void *data)
 {
     return audit_host_status(((struct server *)data)->record.audit);
@@ -233,6 +238,7 @@ static enum err on_metrics_asked(void *data, struct buffer *out)
     input.strangers = porter_strangers(server->porter);
     input.api_strangers = server->api != NULL ? api_host_strangers(server->api) : 0;
     input.witness = on_witness_asked(server);
+    input.history = on_history_asked(server);
     input.backup = on_backup_asked(server);
     input.certificate_end_ms = certificates_end_ms(server->certificates);
     input.authority_end_ms = certificates_authority_end_ms(server->certificates);
@@ -441,6 +447,7 @@ static enum err make_service(struct server *server, struct error *error)
             .on_proof = on_proof,
             .on_audit_asked = on_audit_asked,
             .on_controllers_asked = on_controllers_asked,
+            .on_history_asked = on_history_asked,
             .on_witness_asked = on_witness_asked},
         .data = server};
     const char *addresses[CLIENT_ADDRESSES_MAX];

@@ -21,6 +21,7 @@
 #include "cli/doctor/node_login_check.h"
 #include "cli/doctor/pod_checks_linux.h"
 #include "cli/doctor/rbac_check.h"
+#include "cli/doctor/retention_check.h"
 #include "cli/doctor/volume_check_linux.h"
 #include "cli/doctor/write_conflicts.h"
 #include "cli/history/fork/console_fork.h"
@@ -429,6 +430,7 @@ static enum err check_cluster(struct console *console, struct report *report, st
     check_members(&record.replica, report);
     check_health(&record.replica, report);
     check_store(&record, report);
+    retention_check_run(&record.history, env_wall_ms(console->env), print_finding, report);
     check_quota(&record.replica.state, report);
     check_audit(&record.audit, report);
     check_witness(&record.witness, report);

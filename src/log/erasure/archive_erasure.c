@@ -101,7 +101,9 @@ enum err archive_erasure_step(struct archive *archive, struct archive_erasure *e
         err = erase_images(archive, &erasure->next);
         break;
     case PHASE_SNAPSHOTS:
-        err = archive_lmdb_shelf_thin(archive, state.floor_index, 0);
+        if (!erasure->keeps_snapshots) {
+            err = archive_lmdb_shelf_thin(archive, state.floor_index, 0);
+        }
         break;
     default:
         err = erase_pages(archive, &erasure->next);

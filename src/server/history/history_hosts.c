@@ -97,6 +97,12 @@ static enum err open_services(
         .settings = options->incidents};
 
     TRY(open_snapshots(hosts, options));
+    hosts->expiry = (struct expiry_host){.env = options->env,
+        .store = options->store,
+        .replica = options->replica,
+        .past_read = hosts->past_read,
+        .snapshot_writer = hosts->snapshot_writer};
+    TRY(expiry_host_open(&hosts->expiry));
     TRY(log_indexer_host_create(
         options->env, options->store, hosts->past_read, &hosts->log_indexer));
     TRY(prover_host_create(&prover, &hosts->prover, error));
@@ -170,6 +176,7 @@ void history_hosts_close(struct history_hosts *hosts)
     snapshot_fetcher_close(hosts->fetcher);
     prover_fetcher_close(&hosts->tree);
     purge_audit_close(&hosts->purges);
+    expiry_host_close(&hosts->expiry);
     snapshot_writer_host_close(hosts->snapshot_writer);
     log_indexer_host_close(hosts->log_indexer);
     witness_keeper_close(hosts->witness);
@@ -185,6 +192,7 @@ void history_hosts_deinit(struct history_hosts *hosts)
 {
     snapshot_fetcher_destroy(&hosts->fetcher);
     prover_fetcher_deinit(&hosts->tree);
+    expiry_host_deinit(&hosts->expiry);
     snapshot_writer_host_destroy(&hosts->snapshot_writer);
     record_writer_deinit(&hosts->writer);
     log_indexer_host_destroy(&hosts->log_indexer);

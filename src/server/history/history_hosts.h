@@ -22,6 +22,7 @@
 #include "server/purger.h"
 #include "server/record_writer.h"
 #include "server/repair/purge_audit.h"
+#include "server/retention/expiry_host.h"
 
 struct history_hosts {
     struct past_host
@@ -32,6 +33,7 @@ struct history_hosts {
     struct prover_host *prover;
     struct prover_fetcher tree;
     struct purge_audit purges;
+    struct expiry_host expiry;
     struct witness_keeper *witness; /* NULL: no witness is configured. */
     struct audit_host *audit;       /* NULL: no audit sink is configured. */
     struct record_writer writer;    /* Writes state-hash records. */

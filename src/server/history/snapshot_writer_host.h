@@ -39,7 +39,8 @@ void snapshot_writer_host_invalidate(struct snapshot_writer_host *host);
 /* Whether all snapshots were found free of redacted data since then. */
 bool snapshot_writer_host_is_redacted(const struct snapshot_writer_host *host);
 
-/* Store a snapshot that is older than all others, and empty `draft`. False: busy, try later. */
+/* Store a snapshot that was fetched or built elsewhere, and empty `draft`. False: busy, try later.
+ */
 bool snapshot_writer_host_take(
     struct snapshot_writer_host *host, struct snapshot_writer_draft *draft);
 

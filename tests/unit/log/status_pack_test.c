@@ -48,6 +48,11 @@ static void fill(struct status_record *record)
     record->journal_size = 15;
     record->journal_used = 16;
     record->is_full = true;
+    record->history.oldest_revision = 20;
+    record->history.oldest_ms = 21;
+    record->history.retention_ms = 22;
+    record->history.retention_bytes = 23;
+    record->history.is_cut_by_size = true;
     record->audit.is_enabled = true;
     record->audit.index = 17;
     record->audit.lag_ms = 18;

@@ -250,6 +250,12 @@ struct gap_fill {
     uint64_t size;     /* Replay at least this many bytes of entries. */
 };
 
+static void gap_fill_deinit(struct gap_fill *gap_fill)
+{
+    change_list_deinit(&gap_fill->changes);
+    replay_destroy(&gap_fill->replay);
+}
+
 static enum err replay_entry(void *data, const struct archive_entry *entry)
 {
     struct gap_fill *gap_fill = data;
@@ -312,6 +318,35 @@ enum err snapshot_writer_fill(
     }
     replay_destroy(&gap_fill.replay);
     return err;
+}
+
+enum err snapshot_writer_replay(
+    struct snapshot_writer_draft *draft, const struct past_log *log, uint64_t index)
+{
+    AUTO(gap_fill_deinit) struct gap_fill gap_fill = {.log = log, .revision = UINT64_MAX};
+    AUTO(partial_view_deinit) struct partial_view view = {0};
+    struct snapshot_header before = {0};
+    struct log_index_totals totals;
+    struct archive_floor floor;
+    const struct view_stat *stat;
+    const enum err err = snapshot_store_last(log, index, &before);
+
+    *draft = (struct snapshot_writer_draft){0};
+    TRY(err == ERR_NOT_FOUND ? ERR_OK : err);
+    TRY(log->ops->get_floor(log->archive, &floor));
+    TRY(replay_begin(log, index, &gap_fill.replay));
+    TRY(past_log_read_to(log, replay_index(gap_fill.replay) + 1, index, replay_entry, &gap_fill));
+    view = replay_view(gap_fill.replay);
+    stat = view_stat(view.known);
+    if (stat->index <= before.index || stat->index < floor.index) {
+        return ERR_OK;
+    }
+    totals = (struct log_index_totals){.time_ms = before.time_ms,
+        .index = before.index >= floor.index ? before.index : floor.index - 1};
+    TRY(measure_to(log, stat->index, &totals));
+    draft->head = (struct snapshot_header){
+        .index = stat->index, .revision = stat->revision, .time_ms = totals.time_ms};
+    return pack_view(draft, log, view.known, UINT64_MAX);
 }
 
 /* -- Storing snapshots ------------------------------------------------------------------------- */

@@ -51,6 +51,11 @@ MUST_USE enum err snapshot_writer_begin(
 MUST_USE enum err snapshot_writer_fill(
     struct snapshot_writer_draft *draft, const struct past_log *log, uint64_t *filled);
 
+/* Build a snapshot at the last command up to entry `index`, unless there is one. Errors as
+ * snapshot_writer_draft() and replay_begin(). */
+MUST_USE enum err snapshot_writer_replay(
+    struct snapshot_writer_draft *draft, const struct past_log *log, uint64_t index);
+
 /*
  * Add a part of another server's snapshot to a zeroed draft, whose head the caller sets.
  * ERR_TOO_BIG, ERR_NO_MEMORY.

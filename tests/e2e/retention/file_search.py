@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Searches files for a value, also inside zstd frames, whether or not a server still uses them."""
+
+import contextlib
+import ctypes
+import pathlib
+
+MAGIC = b"\x28\xb5\x2f\xfd"
+FRAME_MAX = 4 << 20
+
+
+def frames(data):
+    """The content of each intact frame."""
+    zstd = ctypes.CDLL("libzstd.so.1")
+    zstd.ZSTD_findFrameCompressedSize.restype = zstd.ZSTD_decompress.restype = ctypes.c_ssize_t
+    out = ctypes.create_string_buffer(FRAME_MAX)
+    at = -1
+    while (at := data.find(MAGIC, at + 1)) >= 0:
+        frame = data[at:at + FRAME_MAX]
+        size = zstd.ZSTD_findFrameCompressedSize(frame, ctypes.c_size_t(len(frame)))
+        if size > 0:
+            size = zstd.ZSTD_decompress(
+                out, ctypes.c_size_t(FRAME_MAX), frame, ctypes.c_size_t(size))
+            yield out[:max(size, 0)]
+
+
+def has_value(folder, value):
+    wanted = value.encode()
+    for path in filter(pathlib.Path.is_file, pathlib.Path(folder).rglob("*")):
+        with contextlib.suppress(FileNotFoundError):
+            data = path.read_bytes()
+            if wanted in data or any(wanted in content for content in frames(data)):
+                return True
+    return False
