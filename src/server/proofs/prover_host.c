@@ -52,12 +52,12 @@ static void on_marked(struct store_job *job, enum err result)
     free(LIST_ITEM(job, struct marking, job));
 }
 
-static void keep_checkpoint(struct prover_host *host, uint64_t size)
+void prover_host_keep_checkpoint(struct prover_host *host, uint64_t size)
 {
     uint64_t span = size / MERKLE_SPAN;
     struct marking *marking;
 
-    if (size % MERKLE_SPAN == 0 || host->is_closed || host->marked > span * MERKLE_SPAN) {
+    if (size % MERKLE_SPAN == 0 || host->is_closed || host->marked == (span + 1) * MERKLE_SPAN) {
         return;
     }
     marking = malloc(sizeof *marking);
@@ -113,11 +113,11 @@ static void on_answered(struct past_job *job, enum err result)
     struct task *task = LIST_ITEM(job, struct task, job);
     const struct caller *caller = &task->caller;
 
-    /* Keep the hashes that later proofs for this checkpoint need. That is unnecessary for a
-     * witness, which gets a new checkpoint long before retention drops the entries. */
+    /* Keep the hashes that later proofs for this checkpoint need. A witness usually gets a
+     * new one long before retention drops the entries, so its keeper asks for this itself. */
     if (result == ERR_OK && !text_begins(task_path(task), "witness/") &&
         !text_begins(task_path(task), "tile/") && !is_inventory(task)) {
-        keep_checkpoint(task->host, job->log.last_index);
+        prover_host_keep_checkpoint(task->host, job->log.last_index);
     }
     if (caller->request != NULL) {
         buffer_deinit(&caller->request->answer);

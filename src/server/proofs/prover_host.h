@@ -51,6 +51,9 @@ MUST_USE enum err prover_host_request(
 /* The signing key; lives as long as the host. */
 const struct note_key *prover_host_key(const struct prover_host *host);
 
+/* Make retention keep the hashes that prove a checkpoint of `size` entries. */
+void prover_host_keep_checkpoint(struct prover_host *host, uint64_t size);
+
 /* Start no more work. Accepts NULL. */
 void prover_host_close(struct prover_host *host);
 

@@ -18,6 +18,7 @@ enum {
     PAUSE_MIN_MS = 1000,
     PAUSE_MAX_MS = 60000,
     RETRIES_MAX = 4,
+    KEPT_SPANS = 8, /* Twice the default distance between checkpoints. */
     PATH_SIZE = 48
 };
 
@@ -41,6 +42,7 @@ struct witness_keeper {
     uint64_t next_ms;     /* The earliest time of the next attempt. */
     uint64_t pause_ms;    /* The current backoff; 0 after a success. */
     unsigned retries;     /* Immediate retries since the last pause. */
+    bool is_kept;         /* Retention keeps the hashes for the witness's last checkpoint. */
     bool is_closed;
 };
 
@@ -70,6 +72,7 @@ static void finish_attempt(
     if (state == STATUS_WITNESS_GOOD) {
         keeper->stat.index = keeper->known = keeper->size;
         keeper->accepted_ms = now_ms;
+        keeper->is_kept = false;
         keeper->next_ms = keeper->pause_ms = 0;
         return;
     }
@@ -84,6 +87,19 @@ static void fail_attempt(struct witness_keeper *keeper, enum err err, const char
     (void)error_set(&error, err, "%s", text[0] != '\0' ? text : err_text(err));
     finish_attempt(
         keeper, err == ERR_CORRUPT ? STATUS_WITNESS_CONTRADICTS : STATUS_WITNESS_AWAY, &error);
+}
+
+/* An outage may last longer than the retention, and the next proof must still start at the
+ * witness's checkpoint. After a restart, that is only known to be recent. */
+static void keep_last_checkpoint(struct witness_keeper *keeper)
+{
+    const uint64_t size = keeper->known != 0 ? keeper->known : keeper->size | 1;
+    const uint64_t spans = keeper->known != 0 ? 1 : KEPT_SPANS;
+
+    for (uint64_t i = 0; !keeper->is_kept && i < spans && i * MERKLE_SPAN < size; i++) {
+        prover_host_keep_checkpoint(keeper->options.prover, size - i * MERKLE_SPAN);
+    }
+    keeper->is_kept = true;
 }
 
 /* -- The witness ------------------------------------------------------------------------------- */
@@ -128,6 +144,7 @@ static void handle_conflict(struct witness_keeper *keeper)
             keeper->known, known);
     }
     keeper->known = known;
+    keeper->is_kept = false;
     if (++keeper->retries < RETRIES_MAX && !keeper->is_closed) {
         begin(keeper);
     } else {
@@ -152,6 +169,7 @@ static void on_sent(struct env_job *job)
         finish_attempt(keeper, STATUS_WITNESS_CONTRADICTS, error);
         break;
     case WITNESS_UNREACHABLE:
+        keep_last_checkpoint(keeper);
         finish_attempt(keeper, STATUS_WITNESS_AWAY, error);
         break;
     }
@@ -168,6 +186,12 @@ static void on_proved(void *data, enum err result, struct bytes answer, const st
     buffer_clear(&keeper->request);
     if (result == ERR_OK) {
         result = buffer_append(&keeper->request, answer.base, answer.size);
+    }
+    if (result == ERR_GONE && keeper->known != 0) {
+        fail_attempt(keeper, result,
+            "this server lacks the hashes that prove the witness's last checkpoint; "
+            "if all servers do, use a new witness");
+        return;
     }
     if (result != ERR_OK || keeper->is_closed) {
         /* ERR_NOT_FOUND means that the witness claims more entries than were committed. Its claim
@@ -253,6 +277,7 @@ static void check_timeout(struct witness_keeper *keeper)
         state != STATUS_WITNESS_CONTRADICTS &&
         env_now_ms(keeper->options.env) - keeper->sent_ms >= SILENT_MS) {
         trace(TRACE_WARNING, "witness", "the witness did not respond to a submitted checkpoint");
+        keep_last_checkpoint(keeper);
         keeper->stat.state = STATUS_WITNESS_AWAY;
     }
 }

@@ -19,6 +19,7 @@ from tests.support import daemon
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 MIRROR = 9
+MERKLE_SPAN = 256
 
 
 def has_value(group, number, value):
@@ -159,6 +160,31 @@ def backup(group):
     expect(done.returncode == 0 and "gap" not in done.stdout + done.stderr, done)
 
 
+def absent_witness(group):
+    """The witness returns after all entries around its last checkpoint have expired."""
+    folder = pathlib.Path(group.folder, "witness")
+    folder.mkdir()
+    group.flags += ("--witness", str(folder / "checkpoints"), "--witness-entries", "1")
+    group.begin(1)
+
+    def is_witnessed():
+        group.hurry()
+        return (status := group.status(1))["witnessIndex"] == status["appliedIndex"]
+
+    value = create(group, "app", [1])[0]
+    delete(group, "app", [1])
+    wait_for("the witness has a checkpoint", is_witnessed)
+    away = folder.rename(group.folder + "/away")
+    with group.connect() as client:
+        for number in range(MERKLE_SPAN):
+            client.request("POST", MAPS, {"metadata": {"name": f"m{number}"}})
+    wait_for("the witness is missed", lambda: group.status(1)["witness"] == "away")
+    group.pass_hours(26)
+    wait_until_gone(group, value, [1])
+    away.rename(folder)
+    wait_for("the witness accepts a new checkpoint", is_witnessed)
+
+
 def size_limit(group):
     def is_cut():
         for _ in range(10):
@@ -176,4 +202,4 @@ def size_limit(group):
 
 
 if __name__ == "__main__":
-    run_cases([every_server, stopped_follower, last_entry, backup, size_limit])
+    run_cases([every_server, stopped_follower, last_entry, backup, absent_witness, size_limit])
