@@ -64,6 +64,7 @@ struct incident_candidate {
     bool is_deletion;
     bool is_denied;   /* The audit log has a request that is denied because of this change. */
     bool is_inferred; /* Only its time suggests that it led to the controller's change. */
+    bool is_guess;    /* Only its time points to it, so no command may do lasting harm. */
     bool has_controller;
 };
 
@@ -79,6 +80,11 @@ int incidents_score(
 
 /* Set the final score. Afterwards the weight is above WEIGHT_RELATED if it suffices for blame. */
 void incidents_rate(const struct incident_analysis *analysis, struct incident_candidate *candidate);
+
+/* Whether only its time points to the change: it has no evaluated effect, the error does not quote
+ * it, and the failing pod is not the first to run with it. */
+bool incidents_is_guess(
+    const struct incident_analysis *analysis, const struct incident_candidate *candidate);
 
 bool incidents_is_equally_likely(
     const struct incident_candidate *cause, const struct incident_candidate *other);

@@ -188,6 +188,13 @@ void incidents_rate(const struct incident_analysis *analysis, struct incident_ca
     }
 }
 
+bool incidents_is_guess(
+    const struct incident_analysis *analysis, const struct incident_candidate *candidate)
+{
+    return is_circumstantial(analysis, candidate) && candidate->effect.size == 0 &&
+           candidate->mention < MENTION_VALUE;
+}
+
 bool incidents_is_equally_likely(
     const struct incident_candidate *cause, const struct incident_candidate *other)
 {

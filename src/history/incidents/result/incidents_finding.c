@@ -134,6 +134,7 @@ static struct incident_candidate choose_cause(
     }
     widen(analysis, &cause);
     incidents_trace(analysis->search, &cause);
+    cause.is_guess = cause.is_inferred || incidents_is_guess(analysis, &analysis->candidates[0]);
     if (cause.is_inferred) {
         confidence = "possible";
     } else if (cause.written.size > 0 && !cause.is_deletion && strcmp(confidence, "certain") == 0) {

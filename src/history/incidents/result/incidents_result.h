@@ -10,6 +10,10 @@
 
 #define INCIDENTS_RELEASE_MAX 256
 
+/* Why a cause with `is_guess` has no undo. */
+#define INCIDENTS_GUESS_NOTE                                                                       \
+    "only its time points to this change, and an undo could stop a workload or delete data"
+
 /* incidents_diagnose.c: returns the incident at the end of the chain of `through`; NULL: error. */
 struct incident *incidents_diagnose(struct incident_search *search, struct incident *incident);
 
@@ -53,6 +57,14 @@ void incidents_offer_fix(struct incident_search *search, const struct incident *
 /* incidents_harm.c: why an undo must not take this step; NULL if it may. Resets `scratch`. */
 const char *incidents_find_harm(struct incident_search *search,
     const struct incident_candidate *cause, const struct rollback_step *step);
+
+/* Whether a return from `now` to `then` scales a workload to zero or suspends it. Both may be NULL.
+ */
+bool incidents_would_stop(
+    struct incident_search *search, const struct object *now, const struct object *then);
+
+/* Whether the pod has a volume that is deleted with it. */
+bool incidents_holds_data(struct incident_search *search, const struct object *pod);
 
 struct incident_breakage {
     struct bytes why;    /* Empty if nothing breaks. */

@@ -384,7 +384,8 @@ static bool needs_deletion(const struct undo *undo, const struct incident *origi
 
     pod_facts_read(pod, &info);
     if (info.is_ready || !pod_facts_is_active(&info) || incidents_kind(workload) == KIND_POD ||
-        incidents_kind(workload) == KIND_JOB) {
+        incidents_kind(workload) == KIND_JOB ||
+        (cause->is_guess && incidents_holds_data(undo->search, pod))) {
         return false;
     }
     if (is_origin && is_new_address(cause)) {
@@ -575,7 +576,7 @@ static struct doc plan_undo(struct undo *undo, const struct incident *origin, st
         SET_FIELD(&search->tree, item, Incident.release, release->description);
     }
     /* Stopping the failing workload itself would repair nothing. */
-    if (undo->is_harmful && undo->failing->count > 0 &&
+    if (undo->is_harmful && !cause->is_guess && undo->failing->count > 0 &&
         !bytes_are_equal(cause->key, origin->workload)) {
         offer = incidents_kubectl_undo(search, cause);
         undo->reverts_cause = offer.type != DOC_NULL;
@@ -650,6 +651,9 @@ void incidents_offer_undo(struct incident_search *search, const struct incident 
     undo.is_checked = search->checks[failing->count > 0]++ < CHECKED_MAX;
     if (incidents_kind(cause->key) != KIND_NODE) {
         offer = plan_undo(&undo, origin, item);
+    } else if (cause->is_guess && cause->distance > DISTANCE_OWN) {
+        /* It closed no node to the pod, so its undo may be a taint or label that evicts others. */
+        undo.refusal = bytes_of_string(INCIDENTS_GUESS_NOTE);
     } else if (is_in_effect || failing->count > 0) {
         offer = incidents_kubectl_undo(search, cause);
     }

@@ -525,11 +525,18 @@ TEST_WITH(a_release_in_another_namespace_is_named_with_it, setup, teardown)
 TEST_WITH(a_new_workload_that_runs_is_stopped_and_not_deleted, setup, teardown)
 {
     struct app export = {"shop", "export", "", ""};
-    uint64_t change = deploy(&export, CALLS_DB);
     const struct doc *item;
+    uint64_t change;
 
+    run(&web, "resources: {requests: {memory: 1Gi}}");
+    (void)put_deployment(&web, "observedGeneration: 2, readyReplicas: 1, updatedReplicas: 1");
+    change = deploy(&export, web.container);
+    put_pod(&web, NULL);
+    replace_pod(&export, true);
     (void)put_deployment(&export, "readyReplicas: 1");
-    set_ready(&web, false);
+    web.pod++;
+    put_pod(&web, "conditions: [{type: PodScheduled, status: 'False', reason: Unschedulable, "
+                  "message: 1 Insufficient memory}]");
     item = expect("shop", change);
     expect_text(item, "cause.undo.command", "kubectl patch deployment/export");
     assert_null(tree_at(item, "cause.undo.request"));

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A cause that only its time points to gets no command that stops a workload or deletes data. */
+#include "history/incidents/incidents.h"
+
+#include "unit/history/incidents/incidents_rig.h"
+
+#define SCRATCH_POD                                                                                \
+    "{metadata: {labels: {app: web, pod-template-hash: h1}, ownerReferences: [{apiVersion: "       \
+    "apps/v1, kind: ReplicaSet, name: web-h1, controller: true, uid: "                             \
+    "00000000-0000-4000-8000-000000000001}]}, spec: {containers: [{name: main, " CALLS_DB "}], "   \
+    "volumes: [{name: files, %s}]}, status: {phase: Running, containerStatuses: [{name: main, "    \
+    "restartCount: 2}]}}"
+#define HELM_MARKS                                                                                 \
+    "annotations: {meta.helm.sh/release-name: jobs, meta.helm.sh/release-namespace: shop}"
+
+/* shop/web fails, and the change at `revision` is blamed without a command. */
+static const struct doc *expect_no_undo(uint64_t revision)
+{
+    const struct doc *item;
+
+    set_ready(&web, false);
+    item = expect("shop", revision);
+    expect_text(item, "confidence", "possible");
+    assert_null(tree_at(item, "cause.undo"));
+    expect_text(item, "cause.noUndo", "only its time");
+    return item;
+}
+
+/* A workload that calls what shop/web calls. */
+static uint64_t put_peer(enum builtin kind, const char *metadata, const char *fields)
+{
+    return put(kind, "shop", "export",
+        FORMAT("{metadata: {%s}, spec: {%s, template: {spec: {containers: [{name: main, " CALLS_DB
+               "}]}}}}",
+            metadata, fields));
+}
+
+TEST_WITH(a_new_caller_is_not_scaled_to_zero, setup, teardown)
+{
+    struct app export = {"shop", "export", "", ""};
+    const uint64_t change = deploy(&export, CALLS_DB);
+
+    (void)put_deployment(&export, "readyReplicas: 1");
+    (void)expect_no_undo(change);
+}
+
+TEST_WITH(a_new_job_is_not_deleted, setup, teardown)
+{
+    (void)expect_no_undo(put_peer(KIND_JOB, "", "parallelism: 1"));
+}
+
+TEST_WITH(a_workload_does_not_return_to_zero_replicas, setup, teardown)
+{
+    (void)put_peer(KIND_DEPLOYMENT, "", "replicas: 0");
+    wait_s(3600);
+    (void)expect_no_undo(put_peer(KIND_DEPLOYMENT, "", "replicas: 3"));
+}
+
+TEST_WITH(a_workload_returns_to_fewer_replicas, setup, teardown)
+{
+    uint64_t change;
+
+    (void)put_peer(KIND_DEPLOYMENT, "", "replicas: 1");
+    wait_s(3600);
+    change = put_peer(KIND_DEPLOYMENT, "", "replicas: 9");
+    set_ready(&web, false);
+    expect_text(expect("shop", change), "cause.undo.command", "rollback deployment/export");
+}
+
+TEST_WITH(a_job_is_not_suspended_again, setup, teardown)
+{
+    (void)put_peer(KIND_JOB, "", "suspend: true");
+    wait_s(3600);
+    (void)expect_no_undo(put_peer(KIND_JOB, "", "suspend: false"));
+}
+
+static void allow_reading(const char *resource)
+{
+    (void)put(KIND_ROLE, "shop", "app",
+        FORMAT("rules: [{apiGroups: [''], verbs: [get], resources: [%s]}]", resource));
+    (void)put(KIND_ROLE_BINDING, "shop", "app",
+        "{roleRef: {kind: Role, name: app}, subjects: [{kind: ServiceAccount, name: app, "
+        "namespace: shop}]}");
+}
+
+TEST_WITH(a_new_claim_is_not_deleted, setup, teardown)
+{
+    allow_reading("persistentvolumeclaims");
+    (void)expect_no_undo(put(KIND_PERSISTENT_VOLUME_CLAIM, "shop", "files", "{}"));
+}
+
+TEST_WITH(a_new_secret_is_not_deleted, setup, teardown)
+{
+    allow_reading("secrets");
+    (void)expect_no_undo(put(KIND_SECRET, "shop", "key", "{}"));
+}
+
+TEST_WITH(a_node_is_not_tainted_again, setup, teardown)
+{
+    (void)put(KIND_NODE, "", "n2", "spec: {taints: [{key: old, effect: NoExecute}]}");
+    (void)put(KIND_CLUSTER_ROLE, "", "app",
+        "rules: [{apiGroups: [''], verbs: [get], resources: [nodes]}]");
+    (void)put(KIND_CLUSTER_ROLE_BINDING, "", "app",
+        "{roleRef: {kind: ClusterRole, name: app}, subjects: [{kind: ServiceAccount, name: app, "
+        "namespace: shop}]}");
+    wait_s(3600);
+    (void)expect_no_undo(put(KIND_NODE, "", "n2", "spec: {}"));
+}
+
+TEST_WITH(a_pod_with_data_is_not_deleted, setup, teardown)
+{
+    const char *then;
+    uint64_t change;
+
+    (void)put_peer(KIND_DEPLOYMENT, "", "replicas: 1");
+    wait_s(3600);
+    change = put_peer(KIND_DEPLOYMENT, "", "replicas: 9");
+    set_ready(&web, false);
+    wait_s(60);
+    (void)put(KIND_POD, "shop", "web-a", FORMAT(SCRATCH_POD, "emptyDir: {}"));
+    (void)put(KIND_POD, "shop", "web-b", FORMAT(SCRATCH_POD, "ephemeral: {}"));
+    (void)put(KIND_POD, "shop", "web-c", FORMAT(SCRATCH_POD, "configMap: {name: wording}"));
+    then = json_of(tree_at(expect("shop", change), "cause.undo.then"));
+    yaml_doc_assert_text(then, "kubectl delete pod web-c -n shop");
+}
+
+static void put_helm_record(int number, const char *status)
+{
+    (void)put(KIND_SECRET, "shop", FORMAT("sh.helm.release.v1.jobs.v%d", number),
+        FORMAT("metadata: {labels: {owner: helm, name: jobs, version: '%d', status: %s}}", number,
+            status));
+}
+
+static void expect_no_fix(const char *fields)
+{
+    const struct doc *item;
+    uint64_t change;
+
+    put_helm_record(1, "deployed");
+    wait_s(3600);
+    put_helm_record(2, "pending-upgrade");
+    change = put_peer(KIND_DEPLOYMENT, HELM_MARKS, fields);
+    put_helm_record(1, "superseded");
+    put_helm_record(2, "deployed");
+    item = expect_no_undo(change);
+    assert_null(tree_at(item, "release.fix"));
+    expect_text(item, "release.noFix", "deployment/export");
+}
+
+TEST_WITH(no_fix_deletes_a_new_workload, setup, teardown)
+{
+    expect_no_fix("replicas: 1");
+}
+
+TEST_WITH(no_fix_returns_to_zero_replicas, setup, teardown)
+{
+    (void)put_peer(KIND_DEPLOYMENT, HELM_MARKS, "replicas: 0");
+    expect_no_fix("replicas: 3");
+}
