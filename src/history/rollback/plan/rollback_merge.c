@@ -15,6 +15,7 @@ enum { SCRATCH_MAX = 256 << 20 };
 
 struct merger {
     struct tree *tree;
+    enum builtin kind;
     unsigned depth;
     bool merges_lines, is_forced, is_partial;
 };
@@ -230,6 +231,12 @@ static struct doc revert_lines(
 static struct doc merge(
     struct merger *merger, const struct field_shape *shape, const struct rollback_versions *at);
 
+static struct doc take_whole(struct merger *merger, const struct rollback_versions *at)
+{
+    merger->is_partial = true;
+    return value_of(merger->is_forced ? at->before : at->now);
+}
+
 static struct doc resolve_conflict(
     struct merger *merger, const struct field_shape *shape, const struct rollback_versions *at)
 {
@@ -240,8 +247,7 @@ static struct doc resolve_conflict(
             return merged;
         }
     }
-    merger->is_partial = true;
-    return value_of(merger->is_forced ? at->before : at->now);
+    return take_whole(merger, at);
 }
 
 /* Whether the field holds unrelated entries, so that missing and empty are the same. */
@@ -328,6 +334,28 @@ static void merge_in_order(
     }
 }
 
+/* Ports are matched by number, but their names must be unique too, and only a Service's single port
+ * may lack one. */
+static bool has_invalid_port_names(
+    const struct merger *merger, const struct field_shape *shape, const struct doc *list)
+{
+    struct places names;
+
+    if (merger->kind == KIND_NONE || shape->field == NULL || shape->field->name == NULL ||
+        strcmp(shape->field->name, "ports") != 0 || list->count < 2) {
+        return false;
+    }
+    names = places_of_member(merger->tree, list, "name");
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct bytes name = tree_text(&list->elements[i], "name");
+
+        if (name.size > 0 ? places_first(&names, name) != i : merger->kind == KIND_SERVICE) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct doc merge_items(
     struct merger *merger, const struct field_shape *shape, const struct rollback_versions *at)
 {
@@ -354,7 +382,10 @@ static struct doc merge_items(
     } else {
         merge_in_order(&lists, &lists.now, &lists.before);
     }
-    return lists.merged;
+    return has_invalid_port_names(merger, shape, &lists.merged) &&
+                   !has_invalid_port_names(merger, shape, at->now)
+               ? take_whole(merger, at)
+               : lists.merged;
 }
 
 static struct doc merge(
@@ -384,6 +415,7 @@ static struct doc merge_object(struct merger merger, const struct schema_kind *k
     const struct field_shape shape = diff_shape_of_kind(kind);
     struct doc merged;
 
+    merger.kind = kind->builtin;
     merger.merges_lines = merger.merges_lines && kind->builtin != KIND_SECRET;
     merged = merge(&merger, &shape, versions);
     *out_is_partial = merger.is_partial;

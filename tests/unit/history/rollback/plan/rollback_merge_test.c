@@ -279,6 +279,38 @@ TEST(lines_that_merge_into_no_valid_list_are_a_conflict)
     check_conflict("{a: [\" x\\n y\", x, z]}", "{a: [1, x, z]}", "{a: [1, x, later]}");
 }
 
+#define PORTS(items) yaml_doc("{spec: {ports: [%s]}}", items)
+
+static void check_ports(const char *before, const char *after, const char *now, const char *merged)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_SERVICE);
+    const struct rollback_versions versions = {PORTS(before), PORTS(after), PORTS(now)};
+    bool is_partial;
+    struct doc result = rollback_merge_by_lines(yaml_doc_tree(), kind, versions, &is_partial);
+
+    assert_true(doc_is_equal(&result, merged != NULL ? PORTS(merged) : versions.now));
+    assert_int_equal(is_partial, merged == NULL);
+    result = rollback_merge_forced(yaml_doc_tree(), kind, versions);
+    assert_true(doc_is_equal(&result, merged != NULL ? PORTS(merged) : versions.before));
+}
+
+#define CONTAINER_PORT(fields) "{spec: {containers: [{name: c, ports: [" fields "]}]}}"
+
+TEST(ports_whose_names_would_be_invalid_are_a_conflict)
+{
+    check_ports("{port: 1}", "{port: 2}", "{port: 3}", NULL);
+    check_ports("{port: 1, name: a}", "{port: 2, name: a}", "{port: 3, name: a}", NULL);
+    check_ports("{port: 1}", "{port: 2, name: a}", "{port: 2, name: a}, {port: 3, name: b}", NULL);
+    check_ports("{port: 1, name: a}", "{port: 2, name: a}",
+        "{port: 2, name: a}, {port: 3, name: b}", "{port: 1, name: a}, {port: 3, name: b}");
+    check_conflict(CONTAINER_PORT("{containerPort: 1, name: a}"),
+        CONTAINER_PORT("{containerPort: 2, name: a}"),
+        CONTAINER_PORT("{containerPort: 3, name: a}"));
+    check(CONTAINER_PORT("{containerPort: 1}"), CONTAINER_PORT("{containerPort: 2}"),
+        CONTAINER_PORT("{containerPort: 3}"),
+        CONTAINER_PORT("{containerPort: 1}, {containerPort: 3}"), false);
+}
+
 TEST(a_malformed_field_set_takes_the_whole_field)
 {
     static const char *const cases[][3] = {
