@@ -154,7 +154,7 @@ class Team(User):
 
     def follow(self, label, command):
         if command.startswith("git "):
-            command = command.replace("git ", GIT, 1)
+            command = re.sub(r"(^|[|&] )git ", r"\1" + GIT, command)
         self.run(command + (" --apply-to $KUBECONFIG" if label == "undo" and self.cluster.mirror
                             else ""))
 
@@ -358,13 +358,15 @@ def expect_lasting(team, build):
 
 
 def argo_merged_commit(team):
-    """The commit before it changes nothing in the Application, and must stay."""
+    """Other teams' changes must stay, in the same sync and in the same commit."""
     team.commit(1)
     team.cluster.create(team.application, spec=team.spec(SELF_HEAL))
     team.await_build(1)
     team.run("echo stays > repo/README && %s add . && %s commit -qm readme" % (GIT, GIT))
     team.await_sync()
     team.run(GIT + "checkout -qb topic")
+    team.run("echo stays > repo/earlier && %s add . && %s commit -qm other" % (GIT, GIT))
+    team.run("echo stays > repo/together")
     team.commit(2, "ssd")
     team.run("%s checkout -q - && %s merge -q --no-ff --no-edit topic" % (GIT, GIT))
     team.await_sync()
@@ -372,7 +374,8 @@ def argo_merged_commit(team):
     yield
     team.follow_first(team.argo_release(), "fix")
     expect_lasting(team, 1)
-    team.run("grep stays repo/README")
+    for name in "README", "earlier", "together":
+        team.run("grep stays repo/" + name)
 
 
 def argo_parameter(team):

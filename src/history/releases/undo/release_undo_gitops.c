@@ -3,6 +3,7 @@
 #include "history/releases/undo/release_undo_impl.h"
 
 #include "base/auto.h"
+#include "base/text_match.h"
 #include "schema/field/field.h"
 
 enum { VERSIONS_MAX = 16, PATCH_DEPTH_MAX = 4, COMMIT_SIZE = 40, COMMIT_SHA256_SIZE = 64 };
@@ -29,22 +30,52 @@ static bool is_commit(struct bytes text)
     return text.size == COMMIT_SIZE || text.size == COMMIT_SHA256_SIZE;
 }
 
-/* One sync can bring several commits. With these options, a merge counts as one of them. */
-static void revert_commits(struct tree *tree, const struct release *release, struct bytes good,
-    struct bytes bad, struct release_undo *undo)
+/* The files of an application in its repository. */
+struct paths {
+    struct bytes words; /* Quoted for a shell, each after a space. */
+    bool has_root;
+};
+
+static void add_path(struct tree *tree, struct paths *paths, struct bytes path)
 {
+    while (text_begins(path, "/")) {
+        path = bytes_of(path.base + 1, path.size - 1);
+    }
+    paths->has_root |= path.size == 0 || text_is(path, ".") || text_is(path, "./");
+    paths->words = text_format(
+        tree->arena, "%.*s %.*s", TEXT_OF(paths->words), TEXT_OF(shell_quote(path, tree->arena)));
+}
+
+/* One sync can bring several commits, also of other applications. `git revert` takes no paths, so
+ * it serves only for a whole repository. With these options, a merge counts as one commit. */
+static void revert_commits(struct tree *tree, const struct release *release, struct bytes good,
+    struct bytes bad, struct paths paths, struct release_undo *undo)
+{
+    const struct bytes repository =
+        release->repository.size > 0 ? release->repository : bytes_of_string("the repository");
+
     if (!is_commit(good) || !is_commit(bad) || bytes_are_equal(good, bad)) {
         undo->note = bytes_of_string("no commit is known that brought the change");
         return;
     }
-    undo->command = text_format(tree->arena, "git revert --no-edit -m 1 --first-parent %.*s..%.*s",
-        RELEASE_UNDO_COMMIT_SIZE, (const char *)good.base, RELEASE_UNDO_COMMIT_SIZE,
-        (const char *)bad.base);
+    good.size = bad.size = RELEASE_UNDO_COMMIT_SIZE;
+    if (paths.has_root || paths.words.size == 0) {
+        undo->command = text_format(tree->arena,
+            "git revert --no-edit -m 1 --first-parent %.*s..%.*s", TEXT_OF(good), TEXT_OF(bad));
+        undo->note = text_format(tree->arena,
+            "run this in a clone of %.*s, and push; check first that the range has no commits of "
+            "other applications",
+            TEXT_OF(repository));
+        return;
+    }
+    undo->command = text_format(tree->arena,
+        "git diff-tree --binary %.*s %.*s --%.*s | git apply --3way && git commit -m 'Revert "
+        "%.*s..%.*s'",
+        TEXT_OF(bad), TEXT_OF(good), TEXT_OF(paths.words), TEXT_OF(good), TEXT_OF(bad));
     undo->note = text_format(tree->arena,
-        "run this in a clone of %.*s, and push; check first that the range has no commits of "
-        "other applications",
-        TEXT_OF(release->repository.size > 0 ? release->repository
-                                             : bytes_of_string("the repository")));
+        "run this at the top of a clean clone of %.*s, and push; it leaves changes outside the "
+        "application's paths, such as those of a shared Kustomize base",
+        TEXT_OF(repository));
 }
 
 /* -- Argo CD ----------------------------------------------------------------------------------- */
@@ -171,6 +202,60 @@ static void restore_sources(const struct release_undo_request *request, const st
         undo->later > 0 ? "; this can also revert the later syncs" : "");
 }
 
+static const struct doc *source_of(const struct doc *sync, uint32_t source)
+{
+    const struct doc *all = tree_at(sync, "sources");
+
+    if (tree_count(all) == 0 || all->type != DOC_ARRAY) {
+        return source == 0 ? tree_at(sync, "source") : NULL;
+    }
+    return source < all->count ? &all->elements[source] : NULL;
+}
+
+/* Whether the source named `$NAME` is at this commit. */
+static bool is_reference_to(const struct doc *sync, struct bytes name, struct bytes commit)
+{
+    for (uint32_t i = 0; source_of(sync, i) != NULL; i++) {
+        if (bytes_are_equal(
+                tree_text(source_of(sync, i), "ref"), bytes_of(name.base + 1, name.size - 1))) {
+            return bytes_are_equal(revision_of(sync, i), commit);
+        }
+    }
+    return false;
+}
+
+/* What the sync has read at this commit: its sources' directories, and value files outside them. */
+static struct paths find_paths(struct tree *tree, const struct doc *sync, struct bytes commit)
+{
+    struct paths paths = {.words = bytes_of_string("")};
+
+    for (uint32_t i = 0; source_of(sync, i) != NULL; i++) {
+        const struct doc *source = source_of(sync, i);
+        const struct bytes path = tree_text(source, "path");
+        const bool is_at_commit = bytes_are_equal(revision_of(sync, i), commit);
+
+        if (is_at_commit && (path.size > 0 || tree_text(source, "ref").size == 0)) {
+            add_path(tree, &paths, path);
+        }
+        FOR_EACH (value, tree_at(source, "helm.valueFiles")) {
+            struct bytes file = value->type == DOC_STRING ? doc_bytes(value) : bytes_of(NULL, 0);
+            struct bytes name;
+
+            if (text_begins(file, "$")) {
+                if (text_next(&file, '/', &name) && is_reference_to(sync, name, commit)) {
+                    add_path(tree, &paths, file);
+                }
+            } else if (is_at_commit && text_begins(file, "/")) {
+                add_path(tree, &paths, file);
+            } else if (is_at_commit && text_contains(file, "../")) {
+                add_path(tree, &paths,
+                    text_format(tree->arena, "%.*s/%.*s", TEXT_OF(path), TEXT_OF(file)));
+            }
+        }
+    }
+    return paths;
+}
+
 static void undo_automated(const struct release_undo_request *request, const struct doc *good,
     const struct doc *bad, struct release_undo *undo)
 {
@@ -198,7 +283,7 @@ static void undo_automated(const struct release_undo_request *request, const str
     }
     commit = last_good_commit(request, undo->target, source, revision_of(bad, source));
     revert_commits(tree, request->release, commit.size > 0 ? commit : revision_of(good, source),
-        revision_of(bad, source), undo);
+        revision_of(bad, source), find_paths(tree, bad, revision_of(bad, source)), undo);
 }
 
 /* Argo CD allows this only without automated sync. It then prunes nothing. */
@@ -274,6 +359,7 @@ void release_undo_flux(const struct release_undo_request *request, const struct 
     const struct release *release = request->release;
     struct tree *tree = request->reader.tree;
     const struct doc spec = read_part(request, request->reader.now, "spec");
+    struct paths paths = {.words = bytes_of_string("")};
 
     if (!text_is(tree_text(tree_at(&spec, "sourceRef"), "kind"), "GitRepository")) {
         undo->note =
@@ -281,7 +367,8 @@ void release_undo_flux(const struct release_undo_request *request, const struct 
         return;
     }
     undo->settings.prunes = tree_is_true(&spec, "prune");
-    revert_commits(tree, release, oldest->previous, release->version, undo);
+    add_path(tree, &paths, tree_text(&spec, "path"));
+    revert_commits(tree, release, oldest->previous, release->version, paths, undo);
     if (undo->command.size > 0 && tree_is_true(&spec, "suspend")) {
         undo->then = text_format(tree->arena, "flux resume kustomization %.*s -n %.*s",
             TEXT_OF(shell_quote(release->name, tree->arena)), TEXT_OF(release->namespace));

@@ -390,7 +390,8 @@ TEST_WITH(a_sync_by_argo_cd_names_the_application_and_the_commit, setup, teardow
 TEST_WITH(a_sync_by_flux_names_the_kustomization_and_the_commit, setup, teardown)
 {
 #define KUSTOMIZATION(ready, applied, attempted)                                                   \
-    "{spec: {sourceRef: {kind: GitRepository}}, status: {conditions: [{type: Ready, status: "      \
+    "{spec: {path: ./shop, sourceRef: {kind: GitRepository}}, status: {conditions: [{type: "       \
+    "Ready, status: "                                                                              \
     "'" ready "'}], lastAppliedRevision: 'main@sha1:" applied                                      \
     "', lastAttemptedRevision: 'main@sha1:" attempted "'}}"
     static const char *const versions[] = {KUSTOMIZATION("True", GOOD, GOOD),
@@ -402,6 +403,7 @@ TEST_WITH(a_sync_by_flux_names_the_kustomization_and_the_commit, setup, teardown
         versions);
 
     expect_text(item, "cause.gitops.suspend", "kustomize.toolkit.fluxcd.io/store -n gitops");
+    expect_text(item, "release.fix.command", " -- ./shop | git apply");
 }
 
 /* -- Health over time -------------------------------------------------------------------------- */

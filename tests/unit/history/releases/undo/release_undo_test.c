@@ -172,6 +172,32 @@ RIG_TEST(a_sync_that_still_runs_is_ended)
         "--operation && argocd app rollback shop 7 |");
 }
 
+/* A sync from commit A to B. `sources` is the same in both. */
+static const char *find_for_sources(const char *sources)
+{
+    return find_for_sync("spec: {" AUTOMATED "}",
+        FORMAT("revision: " A ", revisions: [" A ", " A "], %s", sources),
+        FORMAT("revision: " B ", revisions: [" B ", " B "], %s", sources), "Succeeded");
+}
+
+RIG_TEST(a_revert_is_limited_to_the_paths_of_the_application)
+{
+    static const char *const cases[][2] = {
+        {"source: {path: \"teams/it's\"}", " bbbbbbbbbbbb aaaaaaaaaaaa -- 'teams/it'\\''s' | git "},
+        {"source: {path: a, helm: {valueFiles: [in.yaml, ../b.yaml, /c.yaml, 'https://d/e']}}",
+            " -- a a/../b.yaml c.yaml | git "},
+        {"sources: [{path: a}, {path: ./b}]", " -- a ./b | git "},
+        {"sources: [{ref: v}, {path: a, helm: {valueFiles: [$v/b.yaml, $w/c.yaml]}}]",
+            " -- a b.yaml | git "},
+        {"sources: [{path: a}, {path: ./}]", "git revert "},
+        {"source: {path: .}", "git revert "},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        yaml_doc_assert_text(find_for_sources(cases[i][0]), cases[i][1]);
+    }
+}
+
 RIG_TEST(a_correction_of_drift_reverts_no_commit)
 {
     yaml_doc_assert_text(
