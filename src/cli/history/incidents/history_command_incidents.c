@@ -338,11 +338,12 @@ static void write_alternatives(struct history_printer *writing, const struct doc
     const struct doc *recent = GET(item, Incident.recentChanges),
                      *gaps = GET(item, Incident.notExamined);
 
-    for (uint32_t i = 0; i < tree_count(candidates) && i < CANDIDATES_MAX; i++) {
-        const struct doc *change = &candidates->elements[i];
-
-        write_change(writing, item,
-            GET_BOOL(change, IncidentChange.equallyLikely) ? "or:" : "related:", change);
+    FOR_EACH (change, candidates) {
+        if (GET_BOOL(change, IncidentChange.equallyLikely)) {
+            write_change(writing, item, "or:", change);
+        } else if (INDEX_OF(change) < CANDIDATES_MAX) {
+            write_change(writing, item, "related:", change);
+        }
     }
     FOR_EACH (change, recent) {
         write_change(writing, item, INDEX_OF(change) == 0 ? "before:" : "", change);

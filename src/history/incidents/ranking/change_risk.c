@@ -279,6 +279,22 @@ int change_risk_mention(
                : 0;
 }
 
+bool change_risk_is_version(struct bytes path)
+{
+    static const char *const words[] = {
+        "image", "tag", "version", "release", "build", "commit", "revision", "sha", NULL};
+    const struct bytes name = change_risk_name(path);
+    size_t end = name.size, begin;
+
+    while (end > 0 && !text_is_letter(name.base[end - 1])) {
+        end--;
+    }
+    for (begin = end; begin > 0 && text_is_letter(name.base[begin - 1]);) {
+        begin--;
+    }
+    return end > 0 && has_any(bytes_of(name.base + begin, end - begin), words);
+}
+
 struct bytes change_risk_name(struct bytes path)
 {
     const uint8_t *value =

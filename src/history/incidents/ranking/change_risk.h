@@ -35,6 +35,9 @@ int change_risk_of(struct bytes name, const struct diff_field *field, struct byt
 int change_risk_mention(
     const struct diff_field *field, const struct word_set *words, struct arena *arena);
 
+/* Whether the field holds an image or a version, which most programs log whenever they start. */
+bool change_risk_is_version(struct bytes path);
+
 /* The last name in a field's path, or the variable whose value it is. */
 struct bytes change_risk_name(struct bytes path);
 

@@ -56,7 +56,9 @@ struct incident_candidate {
     /* That release, or else that of the nearest change to which this one led, and its object. */
     const struct release *deployed;
     struct bytes deployed_key;
-    struct doc rivals;    /* The keys of equally likely changes that no pod has worked with. */
+    /* The equally likely changes that no pod has worked with, and that the user may see. */
+    const struct incident_candidate *rivals;
+    uint32_t rivals_count;
     struct doc item;      /* As in the history query; null: the user may not see it. */
     const char *relation; /* Completes "it concerns ..." in the explanation. */
     bool needs_restart;   /* Running pods must restart to see the restored value. */
@@ -86,8 +88,14 @@ void incidents_rate(const struct incident_analysis *analysis, struct incident_ca
 bool incidents_is_guess(
     const struct incident_analysis *analysis, const struct incident_candidate *candidate);
 
-bool incidents_is_equally_likely(
+/* Whether the score of `other` comes close to that of `cause`. */
+bool incidents_is_close(
     const struct incident_candidate *cause, const struct incident_candidate *other);
+
+/* Whether `other` comes close to the best candidate, or the failing pod is the first to run with
+ * both, and no evidence tells them apart. */
+bool incidents_is_equally_likely(
+    const struct incident_analysis *analysis, const struct incident_candidate *other);
 
 /* "certain", "likely" or "possible", for the best candidate. */
 const char *incidents_confidence(const struct incident_analysis *analysis);

@@ -146,6 +146,7 @@ static int find_mention(struct incident_dependency *dependency, const struct pas
     int mention;
 
     if (top->words.count == 0 ||
+        (field != NULL && incidents_is_running(top) && change_risk_is_version(field->path)) ||
         !incidents_may_read(search, change->key,
             change->before != NULL ? object_revision(change->before) : change->revision)) {
         return 0;

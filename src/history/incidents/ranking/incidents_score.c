@@ -195,19 +195,43 @@ bool incidents_is_guess(
            candidate->mention < MENTION_VALUE;
 }
 
-bool incidents_is_equally_likely(
+bool incidents_is_close(
     const struct incident_candidate *cause, const struct incident_candidate *other)
 {
     return other->score >= BLAME_MIN && other->score + LEAD_MIN > cause->score;
+}
+
+/* Whether the failing pod is the first to run with the change, and the change may matter. */
+static bool is_untested(
+    const struct incident_analysis *analysis, const struct incident_candidate *candidate)
+{
+    return analysis->failed_ms == 0 && incidents_is_running(analysis) &&
+           candidate->distance == DISTANCE_OWN && candidate->weight > WEIGHT_RELATED &&
+           candidate->risk > RISK_COSMETIC;
+}
+
+bool incidents_is_equally_likely(
+    const struct incident_analysis *analysis, const struct incident_candidate *other)
+{
+    const struct incident_candidate *cause = &analysis->candidates[0];
+
+    /* The symptom and the error's words are evidence. The risk of a value is only an estimate. */
+    return incidents_is_close(cause, other) ||
+           (is_untested(analysis, cause) && is_untested(analysis, other) &&
+               cause->weight <= other->weight && cause->mention <= other->mention);
 }
 
 const char *incidents_confidence(const struct incident_analysis *analysis)
 {
     const struct incident_candidate *cause = &analysis->candidates[0];
 
-    if ((analysis->count > 1 && incidents_is_equally_likely(cause, &analysis->candidates[1])) ||
-        cause->score <
-            (is_circumstantial(analysis, cause) ? LIKELY_CIRCUMSTANTIAL_MIN : LIKELY_MIN)) {
+    for (uint32_t i = 1; i < analysis->count; i++) {
+        if (incidents_is_equally_likely(analysis, &analysis->candidates[i])) {
+            return "possible";
+        }
+    }
+    if (cause->score <
+        (is_circumstantial(analysis, cause) ? LIKELY_CIRCUMSTANTIAL_MIN : LIKELY_MIN)) {
         return "possible";
     }
     return cause->weight == WEIGHT_CERTAIN && !analysis->is_repeated ? "certain" : "likely";

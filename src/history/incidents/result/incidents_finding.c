@@ -95,24 +95,27 @@ static struct doc explain_nothing(struct incident_analysis *analysis)
 }
 
 /* Extend the revision range to undo, so that it covers the object's other candidate changes that
- * affect the same field or are equally likely. Note the other objects that are as likely. */
+ * affect the same field or come close. Note the other changes that are as likely. */
 static void widen(const struct incident_analysis *analysis, struct incident_candidate *cause)
 {
-    cause->rivals = doc_array();
+    struct incident_candidate *rivals =
+        analysis->count > 1 && analysis->failed_ms == 0
+            ? incidents_alloc(analysis->search, (analysis->count - 1) * sizeof *rivals)
+            : NULL;
+
+    cause->rivals = rivals;
     for (uint32_t i = 1; i < analysis->count; i++) {
         const struct incident_candidate *other = &analysis->candidates[i];
 
         if (other->weight > WEIGHT_RELATED && bytes_are_equal(other->key, cause->key) &&
             other->field.size > 0 &&
-            (incidents_is_equally_likely(cause, other) ||
-                bytes_are_equal(other->field, cause->field))) {
+            (incidents_is_close(cause, other) || bytes_are_equal(other->field, cause->field))) {
             cause->first = other->first < cause->first ? other->first : cause->first;
             cause->last = other->last > cause->last ? other->last : cause->last;
             cause->needs_restart |= other->needs_restart;
-        } else if (analysis->failed_ms == 0 && cause->mention < MENTION_VALUE &&
-                   other->distance == DISTANCE_OWN && other->risk >= RISK_MEDIUM &&
-                   incidents_is_equally_likely(cause, other)) {
-            tree_append(&analysis->search->tree, &cause->rivals, doc_string(other->key));
+        } else if (rivals != NULL && other->distance == DISTANCE_OWN &&
+                   other->item.type == DOC_OBJECT && incidents_is_equally_likely(analysis, other)) {
+            rivals[cause->rivals_count++] = *other;
         }
     }
 }
@@ -214,7 +217,7 @@ void incidents_conclude(struct incident_analysis *analysis, struct incident_diag
             continue;
         }
         SET_FIELD(tree, &other->item, IncidentChange.score, doc_int(other->score));
-        if (has_cause && incidents_is_equally_likely(&analysis->candidates[0], other)) {
+        if (has_cause && incidents_is_equally_likely(analysis, other)) {
             SET_FIELD(tree, &other->item, IncidentChange.equallyLikely, doc_bool(true));
         }
         tree_append(tree, &others, other->item);

@@ -197,6 +197,37 @@ static void examine_deletions(struct fixing *fixing)
     }
 }
 
+static bool reverts(struct fixing *fixing, const struct incident_candidate *change)
+{
+    struct incident_search *search = fixing->search;
+
+    for (uint32_t i = 0; i < fixing->undo.count; i++) {
+        struct release_changes changes = {0};
+
+        incidents_fail(
+            search, release_finder_changes(&search->finder, fixing->undo.releases[i], &changes));
+        for (uint32_t j = 0; j < changes.count; j++) {
+            if (changes.items[j].revision == change->revision) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void note_rivals(struct fixing *fixing)
+{
+    for (uint32_t i = 0; i < fixing->cause->rivals_count; i++) {
+        const struct incident_candidate *rival = &fixing->cause->rivals[i];
+
+        if (!reverts(fixing, rival) &&
+            incidents_is_in_effect(fixing->search, rival, fixing->reader.now)) {
+            fixing->undo.note =
+                incidents_note_rival(fixing->search, fixing->undo.note, rival, false);
+        }
+    }
+}
+
 static void add_step(struct fixing *fixing, struct bytes command)
 {
     struct release_undo *undo = &fixing->undo;
@@ -247,6 +278,7 @@ void incidents_offer_fix(struct incident_search *search, const struct incident *
         SET_TEXT(tree, release, IncidentRelease.noFix, undo->note);
         return;
     }
+    note_rivals(&fixing);
     delete_new_cause(&fixing, cause->deployed_key);
     add_step(&fixing, incidents_plan_restart(search, origin, failing, undo->target));
     SET_FIELD(tree, &fix, IncidentFix.command, doc_string(undo->command));

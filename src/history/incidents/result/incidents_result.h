@@ -66,6 +66,25 @@ bool incidents_would_stop(
 /* Whether the pod has a volume that is deleted with it. */
 bool incidents_holds_data(struct incident_search *search, const struct object *pod);
 
+/* incidents_rivals.c: whether it is safe to revert one of the cause's `rivals` with it, although
+ * that change may be harmless. `workload` is the failing one. Resets `scratch`. */
+bool incidents_may_revert_rival(
+    struct incident_search *search, struct bytes workload, const struct incident_candidate *rival);
+
+/* The revisions above `after`, up to `until`. */
+struct incident_range {
+    uint64_t after, until;
+};
+
+/* Whether `range` has a user's change of the object that is neither `expected` nor a rival. */
+bool incidents_has_other_change(struct incident_search *search,
+    const struct incident_candidate *cause, struct bytes key, struct incident_range range,
+    struct incident_range expected);
+
+/* `note`, followed by whether a command reverts the rival. */
+struct bytes incidents_note_rival(struct incident_search *search, struct bytes note,
+    const struct incident_candidate *rival, bool is_reverted);
+
 struct incident_breakage {
     struct bytes why;    /* Empty if nothing breaks. */
     struct bytes needed; /* The key of what the broken object needs; may be empty. */

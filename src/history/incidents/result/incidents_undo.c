@@ -228,7 +228,17 @@ static bool is_untested(const struct undo *undo, struct bytes key)
             return true;
         }
     }
-    return tree_has(&undo->cause->rivals, &wanted);
+    for (uint32_t i = 0; i < undo->cause->rivals_count; i++) {
+        if (bytes_are_equal(undo->cause->rivals[i].key, key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_key(const struct undo *undo, struct bytes key)
+{
+    return bsearch(&key, undo->keys, undo->count, sizeof key, compare_keys) != NULL;
 }
 
 /* A command has one -n. */
@@ -300,8 +310,7 @@ static bool add_needed(struct undo *undo)
     AUTO(object_release) struct object *after = NULL;
 
     if (key.size == 0 || undo->count == INCIDENTS_RELEASE_MAX || incidents_is_rbac(key) ||
-        is_elsewhere(undo, key) ||
-        bsearch(&key, undo->keys, undo->count, sizeof key, compare_keys) != NULL) {
+        is_elsewhere(undo, key) || has_key(undo, key)) {
         return false;
     }
     then = incidents_get(undo->search, key, undo->to);
@@ -324,24 +333,94 @@ static bool try_whole(struct undo *undo)
     return true;
 }
 
-static struct doc plan_rollback(
-    struct undo *undo, const struct incident_release *release, bool is_ongoing)
+static bool covers(const struct undo *undo, const struct incident_candidate *change)
 {
+    return has_key(undo, change->key) && change->first > undo->to && change->last <= undo->until;
+}
+
+/* Extend the chosen objects and revisions to the equally likely changes. Returns whether there are
+ * any, and it is safe to revert them all. */
+static bool add_rivals(struct undo *undo, struct bytes workload)
+{
+    struct incident_search *search = undo->search;
+    const struct undo chosen = *undo;
+    bool has_added = false;
+
+    for (uint32_t i = 0; i < undo->cause->rivals_count; i++) {
+        const struct incident_candidate *rival = &undo->cause->rivals[i];
+
+        if (covers(&chosen, rival) ||
+            !incidents_is_in_effect(search, rival, search->request->to.revision)) {
+            continue;
+        }
+        if (undo->count == INCIDENTS_RELEASE_MAX || is_elsewhere(undo, rival->key) ||
+            !incidents_may_revert_rival(search, workload, rival)) {
+            return false;
+        }
+        if (!has_key(undo, rival->key)) {
+            undo->keys[undo->count++] = rival->key;
+            qsort(undo->keys, undo->count, sizeof undo->keys[0], compare_keys);
+        }
+        undo->to =
+            rival->first <= undo->to ? incidents_before_entry(search, rival->first) : undo->to;
+        undo->until = rival->last > undo->until ? rival->last : undo->until;
+        undo->options.restarts |= rival->needs_restart;
+        has_added = true;
+    }
+    for (uint32_t i = 0; has_added && i < undo->count; i++) {
+        const struct incident_range expected = {
+            chosen.to, has_key(&chosen, undo->keys[i]) ? chosen.until : chosen.to};
+
+        if (incidents_has_other_change(search, undo->cause, undo->keys[i],
+                (struct incident_range){undo->to, undo->until}, expected)) {
+            return false;
+        }
+    }
+    return has_added;
+}
+
+static bool find_rollback(
+    struct undo *undo, const struct incident_release *release, struct bytes workload)
+{
+    const bool is_ongoing = undo->failing->count > 0;
+
+    choose_objects(undo, release, undo->cause->needs_release);
+    if (is_ongoing && add_rivals(undo, workload) && try_whole(undo)) {
+        return true;
+    }
     choose_objects(undo, release, undo->cause->needs_release);
     if (undo->count > 1 && try_whole(undo)) {
-        return describe(undo);
+        return true;
     }
     choose_objects(undo, NULL, false);
     if (try_whole(undo) ||
         (is_ongoing && undo->breakage.why.size == 0 && include_later_changes(undo))) {
-        return describe(undo);
+        return true;
     }
     if (undo->breakage.why.size == 0) {
-        return doc_null();
+        return false;
     }
     /* What the object needs may be among the other changes of its release. */
     choose_objects(undo, release, true);
-    return undo->count > 1 && try_whole(undo) ? describe(undo) : doc_null();
+    return undo->count > 1 && try_whole(undo);
+}
+
+static struct doc plan_rollback(
+    struct undo *undo, const struct incident_release *release, struct bytes workload)
+{
+    struct incident_search *search = undo->search;
+
+    if (!find_rollback(undo, release, workload)) {
+        return doc_null();
+    }
+    for (uint32_t i = 0; undo->failing->count > 0 && i < undo->cause->rivals_count; i++) {
+        const struct incident_candidate *rival = &undo->cause->rivals[i];
+
+        if (incidents_is_in_effect(search, rival, search->request->to.revision)) {
+            undo->note = incidents_note_rival(search, undo->note, rival, covers(undo, rival));
+        }
+    }
+    return describe(undo);
 }
 
 /* -- Pods that do not recover by themselves ---------------------------------------------------- */
@@ -568,7 +647,7 @@ static struct doc plan_undo(struct undo *undo, const struct incident *origin, st
     }
     release = incidents_find_release(search, cause,
         namespace.size > 0 ? namespace : incidents_parts(origin->workload).namespace);
-    offer = plan_rollback(undo, release, undo->failing->count > 0);
+    offer = plan_rollback(undo, release, origin->workload);
     if (release != NULL && (release->objects.count > 1 || release->found != NULL)) {
         if (release->description.type == DOC_NULL) {
             release->description = describe_release(*undo, release);
