@@ -17,9 +17,10 @@
 
 enum {
     CHANGES = 100,
-    PAUSE_MS = 600,      /* Longest pause between two changes. */
-    STABLE_MS = 15000,   /* shop/web has run this long when the event happens. */
-    SCHEDULE_MS = 65000, /* Wait before the event for a CronJob, which runs once a minute. */
+    PAUSE_MS = 600,       /* Longest pause between two changes. */
+    STABLE_MS = 15000,    /* shop/web has run this long when the event happens. */
+    SCHEDULE_MS = 65000,  /* Wait before the event for a CronJob, which runs once a minute. */
+    OVERLOAD_MS = 120000, /* A failure this soon after halving the replicas may be an overload. */
     STEP_MS = 20000,
     WAIT_MS = 200000, /* Timeout for an incident to start or end. */
     RUN_MS = 1000,    /* Run time of a broken program or a Job's program. */
@@ -165,7 +166,7 @@ static void make_history(struct incident_sim *run, const struct kube_sim_scenari
     uint64_t stable_ms = run->web.kind == KUBE_SIM_CRON_JOB ? SCHEDULE_MS : 2 * STABLE_MS;
 
     make_changes(run, early, true);
-    kube_sim_run(run->kube, stable_ms, true);
+    kube_sim_run(run->kube, run->is_halved ? OVERLOAD_MS : stable_ms, true);
     make_changes(run, late, false);
     run->after = revision_of(run);
     scenario->happen(run);

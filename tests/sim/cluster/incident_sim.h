@@ -49,7 +49,8 @@ struct incident_sim {
     /* Failures of shop/web that have no cause. */
     uint64_t crashes_from_ms; /* 0: none. */
     bool is_out_of_memory, is_unready, kills_one;
-    int serial; /* For unique values. */
+    int serial;     /* For unique values. */
+    bool is_halved; /* A harmless change took at least half of the replicas of shop/web. */
 };
 
 /* A harmful event and the setup that it needs. */

@@ -241,6 +241,8 @@ static void change_nearby(struct incident_sim *run, int value)
 /* Change a setting that shop/web uses to another working value. */
 static void change_web(struct incident_sim *run, int value)
 {
+    const int replicas = run->web.replicas;
+
     switch (below(run, 4)) {
     case 0:
         run->web.version++;
@@ -250,6 +252,9 @@ static void change_web(struct incident_sim *run, int value)
         break;
     case 2:
         run->web.replicas = 1 + below(run, 3);
+        run->is_halved |=
+            run->web.replicas <= replicas / 2 &&
+            (run->web.kind == KUBE_SIM_DEPLOYMENT || run->web.kind == KUBE_SIM_STATEFUL_SET);
         break;
     default:
         ASK("PATCH", "/api/v1" SHOP "secrets/db", "{'stringData':{'POOL':'%d'}}", value);

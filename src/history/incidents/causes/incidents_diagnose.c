@@ -197,6 +197,11 @@ static bool continues(
     if (!has_cause(origin)) {
         return origin->diagnosis->has_failed;
     }
+    /* A container that restarts at once can be ready again before its workload's status shows the
+     * gap. With no failing pod as evidence, any change that it had not loaded would seem to fit. */
+    if (origin->is_dropped && origin->diagnosis->pod.size == 0) {
+        return false;
+    }
     return (best == NULL || origin->diagnosis->has_failed ||
                best->time_ms > earlier->onset.time_ms + REACTION_MS) &&
            incidents_is_in_effect(analysis->search, &origin->diagnosis->cause, own->onset.revision);

@@ -138,16 +138,20 @@ static struct place place_readable(const struct sweep *sweep, struct bytes key, 
     }
     for (const struct incident_user *user = analysis->users; user != NULL; user = user->next) {
         const struct rbac_user account = {.name = user->account};
-        enum incident_distance distance = DISTANCE_PEER;
+        enum incident_distance distance;
+        bool is_broad;
 
         if (!incidents_allows(search, &account, "get", object) &&
             !incidents_allows(search, &account, "list", object)) {
             continue;
         }
-        distance += incidents_allows(search, &account, "list", rare);
-        distance -= incidents_kind(key) == KIND_NONE ||
-                    change_risk_has_word(user->text, object.resource) ||
-                    word_set_has_all(&analysis->words, object.resource);
+        is_broad = incidents_allows(search, &account, "list", rare);
+        if (incidents_kind(key) == KIND_NONE || change_risk_has_word(user->text, object.resource) ||
+            word_set_has_all(&analysis->words, object.resource)) {
+            distance = is_broad ? DISTANCE_PEER : DISTANCE_CALLEE;
+        } else {
+            distance = is_broad ? DISTANCE_NAMESPACE : DISTANCE_PEER;
+        }
         if (distance < place.distance) {
             place = (struct place){distance, "an object that it or a callee may read from the API"};
         }
