@@ -245,10 +245,17 @@ static struct quantity device_usage(const struct doc *claim, struct bytes class)
     return sum;
 }
 
+bool quota_is_object_count(const struct schema_kind *kind, struct bytes resource)
+{
+    /* "pods" omits those that have terminated. */
+    return text_begins(resource, "count/") ||
+           (kind->builtin != KIND_POD && text_is(resource, kind->plural));
+}
+
 struct quantity quota_object_usage(
     const struct schema_kind *kind, const struct doc *object, struct bytes resource, int64_t now)
 {
-    if (text_begins(resource, "count/")) {
+    if (quota_is_object_count(kind, resource)) {
         return of_count(1);
     }
     switch (kind->builtin) {

@@ -24,6 +24,9 @@ bool quota_counts_kind(const struct schema_kind *kind, struct bytes resource);
 bool quota_selects(
     const struct doc *spec, const struct schema_kind *kind, const struct doc *object);
 
+/* Whether each object of `kind` uses exactly 1 of `resource`, which it must count against. */
+bool quota_is_object_count(const struct schema_kind *kind, struct bytes resource);
+
 /* Return how much of `resource` the object uses at `now`, in Unix seconds. `kind` must count
  * against that resource. */
 struct quantity quota_object_usage(

@@ -131,9 +131,14 @@ static bool is_plain(const struct schema_kind *kind, const struct admission_quot
 {
     const struct doc *spec = GET(&quota->doc, ResourceQuota.spec);
 
-    return kind->builtin != KIND_POD && kind->builtin != KIND_SERVICE &&
-           kind->builtin != KIND_PERSISTENT_VOLUME_CLAIM &&
-           GET_COUNT(spec, ResourceQuotaSpec.scopes) == 0 &&
+    for (uint32_t i = 0; i < quota->lines_count; i++) {
+        struct bytes resource = quota->lines[i].resource;
+
+        if (quota_counts_kind(kind, resource) && !quota_is_object_count(kind, resource)) {
+            return false;
+        }
+    }
+    return GET_COUNT(spec, ResourceQuotaSpec.scopes) == 0 &&
            !HAS(spec, ResourceQuotaSpec.scopeSelector);
 }
 

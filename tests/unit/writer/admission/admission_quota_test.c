@@ -291,6 +291,81 @@ static const struct doc *pod_of(const char *fields)
 
 #define OVERDRAWN "spec: {hard: {cpu: '1'}}, status: {used: {cpu: '5'}}"
 
+/* Fields that make an object use something other than 1 of the resources in AMOUNTS. */
+static const char *fields_of(const struct schema_kind *kind)
+{
+    switch (kind->builtin) {
+    case KIND_POD:
+        return CPU("3");
+    case KIND_SERVICE:
+        return "spec: {type: NodePort, ports: [{port: 1}, {port: 2}]}";
+    case KIND_PERSISTENT_VOLUME_CLAIM:
+        return "spec: {resources: {requests: {storage: 2Gi}}}";
+    case KIND_RESOURCE_CLAIM:
+        return "spec: {devices: {requests: [{name: a, exactly: {deviceClassName: gpu, count: "
+               "4}}]}}";
+    default:
+        return "";
+    }
+}
+
+#define AMOUNTS                                                                                    \
+    "cpu: '9', services.nodeports: '9', services.loadbalancers: '9', requests.storage: 9Gi, "      \
+    "fast.storageclass.storage.k8s.io/persistentvolumeclaims: '9', "                               \
+    "gpu.deviceclass.resource.k8s.io/devices: '9', nic.deviceclass.resource.k8s.io/devices: '9'"
+
+static void assert_recount_equals_charges(const struct schema_kind *kind)
+{
+    const struct object_key key = object_key_of("", "resourcequotas", "default", "q");
+    AUTO(making_deinit) struct making making = {0};
+    AUTO(view_release) struct view *view = NULL;
+    struct admission_quota_item counted, *charged;
+    bool is_counted;
+    int64_t end;
+
+    put("ResourceQuota", "q",
+        PRINTED("spec: {hard: {" AMOUNTS ", count/%s%s%s: '9'}}", kind->plural,
+            kind->group[0] == '\0' ? "" : ".", kind->group));
+    begin(&making);
+    for (unsigned i = 0; i < 2; i++) {
+        struct doc object =
+            *yaml_doc("{metadata: {namespace: default, name: o%u}, %s}", i, fields_of(kind));
+
+        assert_int_equal(
+            admission_quota_charge(&making.writing, kind, NULL, &object, false), ERR_OK);
+        crew_rig_put_doc(&rig, kind, object);
+    }
+    charged = &making.writing.admission_quota.pages->quotas[0];
+    view = state_view(rig.state);
+    assert_int_equal(
+        admission_quota_read(view_get(view, &key), yaml_doc_tree(), &counted, &is_counted), ERR_OK);
+    assert_int_equal(admission_quota_count(view, yaml_doc_tree(), 100, &counted, &end), ERR_OK);
+    for (uint32_t i = 0; i < counted.lines_count; i++) {
+        if (quantity_compare(&counted.lines[i].used, &charged->lines[i].used) != 0) {
+            fail_msg("%s: the recount of %.*s differs from the charges", kind->plural,
+                TEXT_OF(counted.lines[i].resource));
+        }
+    }
+}
+
+TEST(a_recount_equals_the_sum_of_the_charges_for_every_kind)
+{
+    size_t count, tested = 0;
+    const struct schema_kind *kinds = schema_kinds(&count);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct object_key key = object_key_of(kinds[i].stored_group, kinds[i].plural, "", "");
+
+        if (kinds[i].is_namespaced && kinds[i].list != NULL && object_doc_kind(&key) == &kinds[i]) {
+            crew_rig_init(&rig, NULL, 0);
+            assert_recount_equals_charges(&kinds[i]);
+            crew_rig_deinit(&rig);
+            tested++;
+        }
+    }
+    assert_true(tested >= 25);
+}
+
 TEST_WITH(only_requested_growth_and_new_unspecified_pods_are_denied, setup, teardown)
 {
     static const struct {
