@@ -99,6 +99,8 @@ def main():
     if verb == ["show", "--property=ActiveState,Job"]:
         print("ActiveState=%s\nJob=" % ("inactive" if running(sys.argv[-1]) is None else "active"))
         return
+    if verb[0] == "show" and verb[1].startswith("--property=ProtectHome,"):
+        return  # There is no sandbox here.
     if verb[-1] == "--quiet":
         verb.pop()
         sys.argv.remove("--quiet")

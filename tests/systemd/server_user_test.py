@@ -194,6 +194,19 @@ def replaced_files_become_readable(machine):
                 "! grep -s 'State:.[RS]' /proc/%s/status" % watcher)
 
 
+def the_sandbox_is_taken_into_account(machine):
+    machine.run("cd /etc/reckon; echo new >new; mv new agent.token")
+    machine.wait("stat -c %a /etc/reckon/agent.token | grep -x 640")
+    machine.run("cd /etc/reckon; mv alerts.token alerts.old; mkdir -p /run/user; "
+                "echo new >/run/user/token; ln -s /run/user/token alerts.token")
+    machine.wait(FINDING + "'^warning.*systemd hides /run/user'")
+    expect_refusal(machine, "reckon service confine --dry-run", 1, "systemd hides /run/user")
+    machine.run("printf '[Service]\\nProtectHome=read-only\\n' >{0}/home.conf; "
+                "systemctl daemon-reload; reckon service confine --dry-run; rm {0}/home.conf; "
+                "systemctl daemon-reload; mv /etc/reckon/alerts.{{old,token}}; "
+                "systemctl restart reckon-server".format(DROP_INS))
+
+
 def files_of_the_environment_become_readable(machine):
     """No S3 service answers, but the server does not start without the file."""
     put = ("printf '[default]\\naws_access_key_id = a\\naws_secret_access_key = b\\n' "
@@ -237,6 +250,7 @@ def check_new(machine, reckon):
     machine.run("systemd-analyze security --offline=true --threshold=20 reckon-server.service "
                 "| tail -n 1")
     replaced_files_become_readable(machine)
+    the_sandbox_is_taken_into_account(machine)
     confine_starts_what_systemd_was_starting(machine)
     commands_leave_files_of_the_server(machine)
     traps_do_not_reach_other_files(machine)

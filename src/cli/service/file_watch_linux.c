@@ -55,10 +55,10 @@ enum err file_watch_detach(struct error *error)
     return child == 0 ? ERR_OK : folder_fail(error, "start", "a background process");
 }
 
-void file_watch_run(const struct service_setup *server)
+void file_watch_run(const struct service_setup *server, const char *hidden)
 {
     const struct server_files_options options = {
-        .is_running = true, .has_servers_environment = true, .report = stdout};
+        .is_running = true, .has_servers_environment = true, .report = stdout, .hidden = hidden};
     struct error last = {0};
 
     for (;;) {

@@ -19,8 +19,9 @@
  * exits, unless this fails. */
 MUST_USE enum err file_watch_detach(struct error *error);
 
-/* Repeat the transfer of the input files in the settings of `server`, until a signal comes. */
-_Noreturn void file_watch_run(const struct service_setup *server);
+/* Repeat the transfer of the input files in the settings of `server`, until a signal comes.
+ * `hidden` is from server_user_find_hidden(). */
+_Noreturn void file_watch_run(const struct service_setup *server, const char *hidden);
 
 /* The finding of `reckon doctor` for a running server, from the file at `status_path`. */
 void file_watch_check(const char *status_path, struct doctor_finding *out_finding);

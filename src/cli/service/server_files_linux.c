@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/service/server_files_linux.h"
 
-#include <fcntl.h>
 #include <libgen.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -9,28 +8,12 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
-#include "base/text_match.h"
 #include "base/try.h"
 #include "cli/recovery/backup_flags.h"
 #include "cli/service/server_files_linux_impl.h"
 #include "cli/syntax/default_data.h"
 
-bool server_files_announce(const struct server_files *files, const char *path, const char *change)
-{
-    if (files->options.report != NULL) {
-        (void)fprintf(files->options.report, "  %s: %s\n", path, change);
-    }
-    return !files->options.is_dry_run;
-}
-
-bool server_files_allows(const char *path, int mode)
-{
-    AUTO(folder_close) int fd = open(path, O_PATH | O_CLOEXEC);
-    char name[32];
-
-    (void)snprintf(name, sizeof name, "/proc/self/fd/%d", fd);
-    return fd >= 0 && env_posix_user_can(name, mode);
-}
+enum { NAMED_SIZE_MAX = 16 << 20 };
 
 /* -- Parent directories ------------------------------------------------------------------------ */
 
@@ -50,18 +33,6 @@ static bool is_parent(const struct stat *status, const char *path)
     return is_same(status, dirname(copy));
 }
 
-/* Under umask 077, directories for credentials in /etc/reckon get mode 0700. */
-static bool is_in_config_dir(const struct server_files *files, const char *dir)
-{
-    char copy[PATH_MAX], top[PATH_MAX], real[PATH_MAX];
-
-    (void)snprintf(copy, sizeof copy, "%s", files->config);
-    return text_ends_with(bytes_of_string(dirname(copy)), "/reckon") &&
-           realpath(copy, top) != NULL && realpath(dir, real) != NULL &&
-           unit_paths_is_below(real, top) &&
-           (files->agent->data == NULL || !unit_paths_is_below(real, files->agent->data));
-}
-
 /* reckon creates these directories with mode 0700. */
 static bool is_reckons(const struct server_files *files, const char *dir, const struct stat *status)
 {
@@ -70,17 +41,8 @@ static bool is_reckons(const struct server_files *files, const char *dir, const 
 
     return status->st_uid == 0 && !is_same(status, "/root") &&
            (is_same(status, DEFAULT_DATA_ROOT) || is_parent(status, files->config) ||
-               is_in_config_dir(files, dir) ||
+               server_files_is_private_dir(files, dir) ||
                (name != NULL && strcmp(name, "/server") == 0 && is_parent(status, data)));
-}
-
-/* The new group must never have the permissions of the old one. */
-enum err server_files_set_group(const char *path, gid_t group, mode_t mode, struct error *error)
-{
-    return chmod(path, mode & ~(mode_t)S_IRWXG) == 0 && chown(path, (uid_t)-1, group) == 0 &&
-                   chmod(path, mode) == 0
-               ? ERR_OK
-               : folder_fail(error, "change the group of", path);
 }
 
 /* Other users stay out: files that an administrator has saved there may be readable by all. */
@@ -107,6 +69,15 @@ static enum err open_parent(const struct server_files *files, const char *dir, s
         return error_set(error, ERR_FORBIDDEN,
             "the user " SERVER_USER " cannot enter %.150s: allow that, or choose another place",
             dir);
+    }
+    if (server_files_has_acl(dir, ACL_ACCESS)) {
+        return error_set(error, ERR_FORBIDDEN,
+            "the user " SERVER_USER " cannot enter %.150s, which has an ACL: remove that with "
+            "setfacl -b, or run setfacl -m g:" SERVER_USER ":x on it",
+            dir);
+    }
+    if (server_files_is_private_dir(files, dir)) {
+        TRY(server_files_check_private_dir(files, dir, error));
     }
     return server_files_announce(files, dir, "the group " SERVER_USER " may enter it")
                ? server_files_set_group(dir, files->user.gid, mode | S_IXGRP, error)
@@ -142,26 +113,48 @@ enum err server_files_open_parents(
 
 /* -- The agent's files ------------------------------------------------------------------------- */
 
-/* The unit hides the default paths too, but only if they exist when the server starts. */
+/* The unit hides the default paths too, but only the files that exist when the server starts. */
 static enum err protect(const struct server_files *files, const char *path, struct error *error)
 {
-    struct stat status;
+    AUTO(found_file_close) struct found_file found = {.fd = -1};
+    char name[FOUND_FILE_NAME_SIZE];
 
-    if (path == NULL || files->options.is_return || files->options.is_running) {
+    if (path == NULL || files->options.is_return) {
         return ERR_OK;
     }
     if (env_posix_user_controls(path)) {
         return error_set(error, ERR_FORBIDDEN,
             "%.200s is the agent's, but lies in a directory of the server: move it", path);
     }
-    if (stat(path, &status) != 0 || (status.st_mode & S_IRWXO) == 0) {
+    if ((found_file_open(&found, files, path) != 0 && stat(path, &found.status) != 0) ||
+        (found.status.st_mode & S_IRWXO) == 0) {
         return ERR_OK;
     }
+    if (found.fd < 0 || found_file_may_be_planted(&found)) {
+        return error_set(error, ERR_FORBIDDEN,
+            "%.200s is the agent's, but all users have access to it: run chmod o= on it", path);
+    }
+    found_file_name(&found, name);
     if (server_files_announce(files, path, "it is the agent's, so other users lose their access") &&
-        chmod(path, status.st_mode & ALLPERMS & ~(mode_t)S_IRWXO) != 0) {
+        chmod(name, found.status.st_mode & ALLPERMS & ~(mode_t)S_IRWXO) != 0) {
         return folder_fail(error, "chmod", path);
     }
     return ERR_OK;
+}
+
+/* An administrator may share it with other users on purpose, so its mode stays. */
+static void check_admin_kubeconfig(const struct server_files *files)
+{
+    char copy[PATH_MAX], path[FOLDER_PATH_MAX];
+
+    (void)snprintf(copy, sizeof copy, "%s", files->config);
+    if (folder_path(path, NULL, "%s/kubeconfig", dirname(copy)) == ERR_OK &&
+        env_posix_user_can(path, R_OK)) {
+        (void)error_set(server_files_warning(files), ERR_FORBIDDEN,
+            "the user " SERVER_USER " may read %.200s, and the sandbox hides that file only until "
+            "it is replaced: run chmod o= on it",
+            path);
+    }
 }
 
 /* -- The settings ------------------------------------------------------------------------------ */
@@ -174,7 +167,7 @@ static enum err on_path(const struct unit_path *use, void *data, struct error *e
 
     if (!use->is_written) {
         err = server_files_transfer_input(files, use->use, use->path, &own);
-    } else if (!files->options.is_running) {
+    } else if (!files->options.is_running && !files->round->is_collecting) {
         err = server_files_transfer_output(files, use, &own);
     }
     if (err != ERR_OK && error->code == ERR_OK) {
@@ -228,7 +221,7 @@ static enum err check_config(const struct server_files *files, struct error *err
     return ERR_OK;
 }
 
-enum err server_files_transfer(struct server_files *files)
+static enum err transfer_all(struct server_files *files)
 {
     struct error *error = &files->error, later = {0};
 
@@ -242,4 +235,34 @@ enum err server_files_transfer(struct server_files *files)
         transfer_environment(files);
     }
     return error->code;
+}
+
+static void collect_named(const struct server_files *files)
+{
+    struct server_files trial = *files;
+
+    trial.options.is_dry_run = true;
+    trial.options.report = NULL;
+    files->round->is_collecting = true;
+    (void)!transfer_all(&trial);
+    files->round->is_collecting = false;
+    files->round->warning = (struct error){0};
+}
+
+enum err server_files_transfer(struct server_files *files)
+{
+    struct server_files_round round = {.named = {.size_max = NAMED_SIZE_MAX}};
+
+    files->round = &round;
+    collect_named(files);
+    if (transfer_all(files) == ERR_OK && files->options.is_return) {
+        (void)!server_files_review_private_dirs(files, &files->error);
+    } else if (files->error.code == ERR_OK && files->options.is_running) {
+        check_admin_kubeconfig(files);
+        (void)!server_files_review_private_dirs(files, server_files_warning(files));
+        files->error = round.warning;
+    }
+    files->round = NULL;
+    buffer_deinit(&round.named);
+    return files->error.code;
 }

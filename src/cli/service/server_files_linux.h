@@ -27,6 +27,7 @@ struct server_files_options {
     bool is_running; /* The server runs: transfer only its inputs, and report missing ones too. */
     bool has_servers_environment; /* Also transfer the files that environment variables name. */
     FILE *report;                 /* Gets one line per change; may be NULL. */
+    const char *hidden; /* The paths that the sandbox hides, separated by spaces; may be NULL. */
 };
 
 struct server_files {
@@ -36,6 +37,7 @@ struct server_files {
     const struct arguments *server; /* Its settings. */
     const struct arguments *agent;  /* The settings of agent.yaml. */
     struct server_files_options options;
+    struct server_files_round *round; /* Internal. */
 
     bool has_moved_backup; /* A result: the backup's directory has changed its owner. */
     struct error error;    /* A result: the first failure. */

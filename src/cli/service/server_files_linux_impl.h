@@ -19,6 +19,15 @@ struct found_file {
     int fd; /* O_PATH, or -1. */
     struct stat status;
     enum file_writer path_writer; /* Who can make the path lead elsewhere; set on failure too. */
+    bool has_untrusted_link; /* It followed a symbolic link that a user other than root can move. */
+    struct bytes hidden_by; /* The entry of `options.hidden` that the path leads through, if any. */
+};
+
+/* The state of one server_files_transfer(). */
+struct server_files_round {
+    bool is_collecting;   /* This pass changes nothing, and only fills `named`. */
+    struct buffer named;  /* The device and inode of each file that the settings lead to. */
+    struct error warning; /* The first problem that does not yet keep the server from a file. */
 };
 
 /* Returns an errno, or 0. EPERM: the server's user can change the path, so it was not followed. */
@@ -32,6 +41,32 @@ void found_file_name(const struct found_file *found, char out_name[FOUND_FILE_NA
 /* Who can change the contents. */
 enum file_writer found_file_writer(
     const struct found_file *found, const struct server_files *files);
+
+/* Whether a user other than root can have made it a link to a file from elsewhere. */
+bool found_file_may_be_planted(const struct found_file *found);
+
+/* Whether `path` has the ACL `attribute`. */
+#define ACL_ACCESS "system.posix_acl_access"
+#define ACL_DEFAULT "system.posix_acl_default"
+bool server_files_has_acl(const char *path, const char *attribute);
+
+/* Where to put a warning; NULL if there already is one. */
+struct error *server_files_warning(const struct server_files *files);
+
+/* Record that a setting leads to the file. */
+void server_files_note_named(const struct server_files *files, const struct stat *status);
+
+/* Whether `dir` is a subdirectory of /etc/reckon. Under umask 077, those get mode 0700. */
+bool server_files_is_private_dir(const struct server_files *files, const char *dir);
+
+/* Fail if entering `dir` gives the user a file that no setting names. */
+MUST_USE enum err server_files_check_private_dir(
+    const struct server_files *files, const char *dir, struct error *error);
+
+/* Check the subdirectories of /etc/reckon that were opened earlier, whether or not a setting still
+ * leads through them. With `is_return`, close them. */
+MUST_USE enum err server_files_review_private_dirs(
+    const struct server_files *files, struct error *error);
 
 /* Report a change. Returns whether to make it. */
 bool server_files_announce(const struct server_files *files, const char *path, const char *change);

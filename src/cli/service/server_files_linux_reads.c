@@ -6,11 +6,14 @@
 #include "cli/service/server_files_linux_impl.h"
 
 #include <errno.h>
+#include <libgen.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "base/try.h"
 #include "server/adopt/adopted_keys.h"
 #include "server/config/manifest_dir.h"
@@ -19,13 +22,17 @@
 #include "server/remote/admission_config.h"
 
 #define CANNOT_READ "the user " SERVER_USER " cannot read %.180s, "
+#define NOT_REPLACEABLE                                                                            \
+    "the server will not start after %.180s is replaced with mode 0600, because "
+#define OTHERS_CHANGE "a user other than root can change "
+#define ACL_REMEDY "remove the ACLs of the file and its directory with setfacl -b"
 
 enum { ARENA_MAX = 64 << 20 };
 
 /* The work on one setting. */
 struct reader {
     const struct server_files *files;
-    bool is_roots;       /* Only root can change the files that have named others so far. */
+    const char *doubt;   /* Why root may not have chosen the next files, or NULL. */
     bool is_optional;    /* Its files may be missing. */
     struct error *error; /* The first failure. */
 };
@@ -57,41 +64,114 @@ static enum err set_group(const struct reader *reader, const struct found_file *
     return ERR_OK;
 }
 
-static enum err grant(const struct reader *reader, const struct found_file *found, const char *path,
-    struct error *error)
+/* Why root may not have chosen this file, or NULL. In another user's directory, a file of root's
+ * with one link is one that root has put there. */
+static const char *find_doubt(const struct reader *reader, const struct found_file *found)
 {
+    if (reader->doubt != NULL) {
+        return reader->doubt;
+    }
+    if (found_file_may_be_planted(found)) {
+        return OTHERS_CHANGE "one of its directories, and may have made it a link";
+    }
+    return found->path_writer != FILE_WRITER_ROOT && !S_ISREG(found->status.st_mode) ? OTHERS_CHANGE
+               "one of its directories"
+                                                                                     : NULL;
+}
+
+/* Whether the server reads the file through its group, which a replacement would lack. */
+static bool needs_group(const struct reader *reader, const struct stat *status)
+{
+    return S_ISREG(status->st_mode) && status->st_uid == 0 &&
+           status->st_gid == reader->files->user.gid && (status->st_mode & S_IROTH) == 0;
+}
+
+static void check_replaceable(
+    const struct reader *reader, const struct found_file *found, const char *path)
+{
+    const char *doubt = find_doubt(reader, found);
+    struct error *warning = server_files_warning(reader->files);
+    char real[PATH_MAX];
+
+    if (reader->is_optional || !needs_group(reader, &found->status)) {
+        return;
+    }
+    if (doubt != NULL) {
+        (void)error_set(warning, ERR_FORBIDDEN,
+            NOT_REPLACEABLE "%s: prevent that, or keep the file in /etc/reckon", path, doubt);
+    } else if (realpath(path, real) != NULL && server_files_has_acl(dirname(real), ACL_DEFAULT)) {
+        (void)error_set(warning, ERR_FORBIDDEN,
+            NOT_REPLACEABLE "its directory has a default ACL: " ACL_REMEDY, path);
+    }
+}
+
+static enum err grant_file(const struct reader *reader, const struct found_file *found,
+    const char *path, struct error *error)
+{
+    const struct server_files *files = reader->files;
     const struct stat *status = &found->status;
-    const bool is_roots_choice = reader->is_roots && found->path_writer == FILE_WRITER_ROOT;
-    struct server_files parents = *reader->files;
+    const int mode = S_ISDIR(status->st_mode) ? R_OK | X_OK : R_OK;
+    const char *doubt = find_doubt(reader, found);
     char name[FOUND_FILE_NAME_SIZE];
 
-    if (!is_roots_choice) {
-        parents.options.is_dry_run = true;
-        parents.options.report = NULL;
-    }
-    TRY(server_files_open_parents(&parents, path, error));
-    if (parents.options.is_return) {
-        return status->st_uid == 0 && status->st_gid == parents.user.gid
-                   ? set_group(reader, found, path, error)
-                   : ERR_OK;
-    }
     found_file_name(found, name);
-    if (env_posix_user_can(name, S_ISDIR(status->st_mode) ? R_OK | X_OK : R_OK)) {
+    if (env_posix_user_can(name, mode)) {
+        check_replaceable(reader, found, path);
         return ERR_OK;
     }
-    if (status->st_uid != 0 || (status->st_gid != 0 && status->st_gid != parents.user.gid)) {
+    if (status->st_uid != 0 || (status->st_gid != 0 && status->st_gid != files->user.gid)) {
         return error_set(error, ERR_FORBIDDEN,
             CANNOT_READ "which belongs to another user or group: chown it to root:root, or let the "
                         "group " SERVER_USER " read it",
             path);
     }
-    if (!is_roots_choice) {
+    if (doubt != NULL) {
         return error_set(error, ERR_FORBIDDEN,
-            CANNOT_READ "and a user other than root can change %s: prevent that, or let the "
-                        "group " SERVER_USER " read it",
-            path, reader->is_roots ? "one of its directories" : "the file that names it");
+            CANNOT_READ "and %s: prevent that, or let the group " SERVER_USER " read it", path,
+            doubt);
+    }
+    /* The group's bits are the ACL's mask, so to raise them would let in all that it names. */
+    if (server_files_has_acl(name, ACL_ACCESS)) {
+        return error_set(error, ERR_FORBIDDEN,
+            CANNOT_READ "which has an ACL: " ACL_REMEDY ", or let the group " SERVER_USER
+                        " read it with setfacl -m",
+            path);
     }
     return set_group(reader, found, path, error);
+}
+
+static enum err grant(const struct reader *reader, const struct found_file *found, const char *path,
+    struct error *error)
+{
+    const struct server_files_options *options = &reader->files->options;
+    struct server_files parents = *reader->files;
+    char name[FOUND_FILE_NAME_SIZE];
+
+    if (found->hidden_by.size > 0 && !options->is_return) {
+        return error_set(error, ERR_FORBIDDEN,
+            "systemd hides %.*s from the server, and %.180s leads there: keep the file in "
+            "/etc/reckon",
+            TEXT_OF(found->hidden_by), path);
+    }
+    if (reader->doubt != NULL || found->path_writer != FILE_WRITER_ROOT) {
+        parents.options.is_dry_run = true;
+        parents.options.report = NULL;
+    }
+    TRY(server_files_open_parents(&parents, path, error));
+    if (options->is_return) {
+        return found->status.st_uid == 0 && found->status.st_gid == parents.user.gid
+                   ? set_group(reader, found, path, error)
+                   : ERR_OK;
+    }
+    TRY(grant_file(reader, found, path, error));
+    /* Before a start, a later setting may still open a parent. */
+    found_file_name(found, name);
+    return options->is_dry_run || env_posix_user_can(options->is_running ? path : name, R_OK)
+               ? ERR_OK
+               : error_set(error, ERR_FORBIDDEN,
+                     CANNOT_READ "and reckon cannot change that: let the group " SERVER_USER
+                                 " read it and enter its directories",
+                     path);
 }
 
 /* Before a start, the server itself reports what is missing, and the files in its own directories
@@ -100,8 +180,18 @@ static enum err explain(const struct reader *reader, const struct found_file *fo
     const char *path, int failure, struct error *error)
 {
     const struct server_files_options *options = &reader->files->options;
+    struct stat status;
 
-    if (options->is_return || env_posix_user_can(path, R_OK)) {
+    if (options->is_return) {
+        return ERR_OK;
+    }
+    if (env_posix_user_can(path, R_OK) && found->hidden_by.size == 0) {
+        if (stat(path, &status) == 0 && needs_group(reader, &status)) {
+            (void)error_set(server_files_warning(reader->files), ERR_FORBIDDEN,
+                NOT_REPLACEABLE "the server can change where that path leads: keep the file in "
+                                "/etc/reckon",
+                path);
+        }
         return ERR_OK;
     }
     if (failure == EPERM && found->path_writer == FILE_WRITER_SERVER &&
@@ -123,7 +213,9 @@ static bool share(
     const bool is_found = failure == 0 && (found->status.st_mode & S_IFMT) == type;
     struct error error = {0};
 
-    if (is_found) {
+    if (is_found && reader->files->round->is_collecting) {
+        server_files_note_named(reader->files, &found->status);
+    } else if (is_found) {
         (void)!grant(reader, found, path, &error);
     } else if (failure != 0) {
         (void)!explain(reader, found, path, failure, &error);
@@ -144,27 +236,39 @@ static void share_file(void *data, const char *path)
 
 /* -- Directories ------------------------------------------------------------------------------- */
 
-/* Returns whether only root decides what is in the directory. */
-static bool share_dir(const struct reader *reader, const char *path)
+/* Returns whether it is a directory. Unless root alone decides what is in it, `reader` only checks
+ * its files from now on. */
+static bool share_dir(struct reader *reader, const char *path)
 {
     AUTO(found_file_close) struct found_file found = {.fd = -1};
 
-    return share(reader, path, S_IFDIR, &found) && found.path_writer == FILE_WRITER_ROOT &&
-           found_file_writer(&found, reader->files) == FILE_WRITER_ROOT;
+    if (!share(reader, path, S_IFDIR, &found)) {
+        return false;
+    }
+    if (found.has_untrusted_link || found_file_writer(&found, reader->files) != FILE_WRITER_ROOT) {
+        reader->doubt = OTHERS_CHANGE "one of its directories";
+    }
+    return true;
 }
 
 struct manifests {
-    struct reader *reader;
+    struct reader reader;
     const char *path;
     unsigned depth; /* Levels of subdirectories that may still be entered. */
 };
 
 static void share_manifests(struct manifests *dir);
 
-/* A link may have come with the manifests, and name any file. */
+/* Saves the work on each name of the path. */
+static bool is_known_readable(const struct server_files *files, const char *path)
+{
+    return files->options.is_running && env_posix_user_can(path, R_OK);
+}
+
 static void on_name_listed(void *data, const char *name)
 {
     const struct manifests *parent = data;
+    struct reader reader = parent->reader;
     char path[FOLDER_PATH_MAX];
     struct stat status;
 
@@ -173,10 +277,16 @@ static void on_name_listed(void *data, const char *name)
         return;
     }
     if (S_ISDIR(status.st_mode)) {
-        share_manifests(&(struct manifests){parent->reader, path, parent->depth - 1});
-    } else if (S_ISREG(status.st_mode) && manifest_file_is_named(name) &&
-               !(parent->reader->files->options.is_running && env_posix_user_can(path, R_OK))) {
-        share_file(parent->reader, path);
+        share_manifests(&(struct manifests){reader, path, parent->depth - 1});
+    } else if (!manifest_file_is_named(name)) {
+        return;
+    } else if (S_ISLNK(status.st_mode) && !reader.files->options.is_return) {
+        reader.doubt = "it is a link, which may have come with the manifests";
+        share_file(&reader, path);
+    } else if (S_ISREG(status.st_mode) && reader.files->round->is_collecting) {
+        server_files_note_named(reader.files, &status);
+    } else if (S_ISREG(status.st_mode) && !is_known_readable(reader.files, path)) {
+        share_file(&reader, path);
     }
 }
 
@@ -184,9 +294,9 @@ static void share_manifests(struct manifests *dir)
 {
     struct error error = {0};
 
-    if (share_dir(dir->reader, dir->path) && dir->depth > 0 &&
+    if (share_dir(&dir->reader, dir->path) && dir->depth > 0 &&
         folder_list(dir->path, on_name_listed, dir, &error) != ERR_OK) {
-        keep_first(dir->reader, &error);
+        keep_first(&dir->reader, &error);
     }
 }
 
@@ -226,7 +336,9 @@ static enum err read_config(void *data, const char *path, struct buffer *out, st
     if (!is_found) {
         return error_set(error, ERR_NOT_FOUND, "cannot open %.200s", path);
     }
-    reader->is_roots &= writer == FILE_WRITER_ROOT && found.path_writer == FILE_WRITER_ROOT;
+    if (writer != FILE_WRITER_ROOT || found_file_may_be_planted(&found)) {
+        reader->doubt = OTHERS_CHANGE "the file that names it";
+    }
     found_file_name(&found, name);
     return data_dir_read_path(reader->files->env, name, out, error);
 }
@@ -258,12 +370,11 @@ enum err server_files_transfer_input(
     const struct server_files *files, enum path_use use, const char *path, struct error *error)
 {
     struct reader reader = {.files = files,
-        .is_roots = true,
         .is_optional = use == PATH_USE_MANIFESTS || use == PATH_USE_PKI_DIR,
         .error = error};
 
     if (use == PATH_USE_MANIFESTS) {
-        share_manifests(&(struct manifests){&reader, path, MANIFEST_DIR_DEPTH_MAX});
+        share_manifests(&(struct manifests){reader, path, MANIFEST_DIR_DEPTH_MAX});
     } else if (use == PATH_USE_PKI_DIR) {
         share_keys(&reader, path);
     } else if (use == PATH_USE_KUBECONFIG || use == PATH_USE_ADMISSION) {

@@ -8,6 +8,7 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
+#include "base/text.h"
 
 enum { LINKS_MAX = 40 };
 
@@ -38,6 +39,40 @@ enum file_writer found_file_writer(const struct found_file *found, const struct 
     return status->st_uid != 0 || ((status->st_mode & S_IWGRP) != 0 && status->st_gid != 0)
                ? FILE_WRITER_OTHERS
                : FILE_WRITER_ROOT;
+}
+
+/* Without this setting, a user can link any file, and remove the link after it was opened. */
+static bool are_hard_links_protected(void)
+{
+    AUTO(folder_close) int fd = open("/proc/sys/fs/protected_hardlinks", O_RDONLY | O_CLOEXEC);
+    char value;
+
+    return fd >= 0 && read(fd, &value, 1) == 1 && value == '1';
+}
+
+bool found_file_may_be_planted(const struct found_file *found)
+{
+    return found->has_untrusted_link ||
+           (found->path_writer != FILE_WRITER_ROOT && !S_ISDIR(found->status.st_mode) &&
+               (found->status.st_nlink != 1 || !are_hard_links_protected()));
+}
+
+/* Each step counts: the server cannot follow a link in a hidden directory either. */
+static void note_hidden(const struct walk *walk)
+{
+    const char *hidden = walk->files->options.hidden;
+    char name[FOUND_FILE_NAME_SIZE], real[PATH_MAX] = "";
+    struct bytes entry;
+
+    found_file_name(walk->found, name);
+    if (hidden == NULL || readlink(name, real, sizeof real - 1) <= 0) {
+        return;
+    }
+    for (struct bytes rest = bytes_of_string(hidden); text_next(&rest, ' ', &entry);) {
+        if (text_is(entry, real)) {
+            walk->found->hidden_by = entry;
+        }
+    }
 }
 
 /* Takes `fd`. Returns an errno, or 0. */
@@ -103,6 +138,7 @@ static int step(struct walk *walk)
     if (failure != 0 || writer == FILE_WRITER_SERVER) {
         return failure != 0 ? failure : EPERM;
     }
+    found->has_untrusted_link |= S_ISLNK(status.st_mode) && found->path_writer != FILE_WRITER_ROOT;
     return S_ISLNK(status.st_mode) ? follow(walk, fd)
                                    : move_to(found, fcntl(fd, F_DUPFD_CLOEXEC, 0));
 }
@@ -119,6 +155,7 @@ int found_file_open(struct found_file *found, const struct server_files *files, 
                   : move_to(found, open(path[0] == '/' ? "/" : ".", O_PATH | O_CLOEXEC));
     while (failure == 0 && *(walk.next += strspn(walk.next, "/")) != '\0') {
         failure = step(&walk);
+        note_hidden(&walk);
     }
     if (failure != 0) {
         found_file_close(found);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -20,6 +21,8 @@
  * another that has its ID. Servers that share a backup directory also need equal IDs. */
 #define ID_MIN "60700"
 #define ID_MAX "60742"
+
+#define HOME_DIRS "/home /root /run/user"
 
 enum { ID_EXPECTED = 60742, ARENA_MAX = 4 << 20, MODE_PUBLIC = 0755 };
 
@@ -126,6 +129,53 @@ enum err server_user_check_drop_ins(const char *dir, struct error *error)
     *error = (struct error){0};
     TRY(folder_has(dir) ? folder_list(dir, on_drop_in_listed, &drop_ins, error) : ERR_OK);
     return error->code;
+}
+
+static void add_hidden(char paths[PATH_MAX], struct bytes list)
+{
+    for (struct bytes path; text_next(&list, ' ', &path);) {
+        const size_t size = strlen(paths), skipped = text_begins(path, "-") ? 1 : 0;
+
+        if (size + path.size + 1 < PATH_MAX) {
+            (void)snprintf(paths + size, PATH_MAX - size, " %.*s", (int)(path.size - skipped),
+                (const char *)path.base + skipped);
+        }
+    }
+}
+
+void server_user_find_hidden(char out_paths[PATH_MAX])
+{
+    const char *const args[] = {"systemctl", "show",
+        "--property=ProtectHome,PrivateTmp,InaccessiblePaths,BindPaths,BindReadOnlyPaths",
+        "reckon-server", NULL};
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(buffer_deinit) struct buffer text = {.size_max = ARENA_MAX};
+    AUTO(folder_close) int fd = memfd_create("systemctl", MFD_CLOEXEC);
+    char path[PATH_MAX];
+    struct bytes value, name = {0};
+    bool has_binds = false, has_empty_home = false, has_private_tmp = false;
+
+    out_paths[0] = '\0';
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    if (!folder_has("/run/systemd/system") || env_posix_create(&env) != ERR_OK ||
+        service_setup_run(env, args, path, NULL) != ERR_OK ||
+        folder_read(path, &text, NULL) != ERR_OK) {
+        return;
+    }
+    for (struct bytes rest = buffer_bytes(&text); text_next(&rest, '\n', &value);) {
+        has_empty_home |= text_is(value, "ProtectHome=tmpfs");
+        has_private_tmp |= text_is(value, "PrivateTmp=yes");
+        if (text_is(value, "ProtectHome=yes")) {
+            add_hidden(out_paths, bytes_of_string(HOME_DIRS));
+        }
+        if (text_next(&value, '=', &name) && text_is(name, "InaccessiblePaths")) {
+            add_hidden(out_paths, value);
+        }
+        has_binds |= text_begins(name, "Bind") && value.size > 0;
+    }
+    /* A bind mount can bring a file back into a directory that is only replaced by an empty one. */
+    add_hidden(out_paths, bytes_of_string(has_empty_home && !has_binds ? HOME_DIRS : ""));
+    add_hidden(out_paths, bytes_of_string(has_private_tmp && !has_binds ? "/tmp /var/tmp" : ""));
 }
 
 /* It is a link, so that upgrades update the settings. */

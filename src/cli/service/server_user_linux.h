@@ -32,6 +32,10 @@ bool server_user_is_enabled(void);
 /* The installed file to which the drop-in links. ERR_NOT_FOUND. */
 MUST_USE enum err server_user_find_drop_in(char out_path[PATH_MAX], struct error *error);
 
+/* The paths that systemd hides from the server, for `server_files_options.hidden`. Empty if systemd
+ * cannot tell. */
+void server_user_find_hidden(char out_paths[PATH_MAX]);
+
 /* ERR_INVALID if a drop-in in `dir` adds flags to the server's command line, because only the paths
  * in server.yaml are transferred. */
 MUST_USE enum err server_user_check_drop_ins(const char *dir, struct error *error);

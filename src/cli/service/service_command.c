@@ -107,11 +107,15 @@ static enum err go_back(struct service *service, bool was_confined, struct error
 
 static enum err print_plan(const struct service *service, bool is_confined, struct error *error)
 {
-    const struct server_files_options options = {
-        .is_return = !is_confined, .is_dry_run = true, .moves_backup = true, .report = stdout};
-    char drop_in[PATH_MAX];
+    char drop_in[PATH_MAX], hidden[PATH_MAX] = "";
+    const struct server_files_options options = {.is_return = !is_confined,
+        .is_dry_run = true,
+        .moves_backup = true,
+        .report = stdout,
+        .hidden = hidden};
 
     if (is_confined) {
+        server_user_find_hidden(hidden);
         TRY(server_user_find_drop_in(drop_in, error));
         TRY(server_user_check_drop_ins(SERVER_USER_DROP_IN_DIR, error));
     }
@@ -180,14 +184,16 @@ enum exit_code run_service_unconfine(const struct arguments *arguments)
 static enum err prepare(const struct arguments *arguments, struct error *error)
 {
     AUTO(service_deinit) struct service service = {0};
+    char hidden[PATH_MAX];
     const struct server_files_options options = {
-        .creates = true, .has_servers_environment = true, .report = stdout};
+        .creates = true, .has_servers_environment = true, .report = stdout, .hidden = hidden};
     enum err err = service_init(&service, arguments, error);
 
     /* With invalid settings, the server still gets server.yaml, so that it reports them. */
     if (err != ERR_OK && service.server.former.size == 0) {
         return err;
     }
+    server_user_find_hidden(hidden);
     return server_user_transfer(&service.server, options, NULL, error);
 }
 
@@ -203,10 +209,12 @@ enum exit_code run_service_prepare(const struct arguments *arguments)
 static enum err watch(const struct arguments *arguments, struct error *error)
 {
     AUTO(service_deinit) struct service service = {0};
+    char hidden[PATH_MAX];
 
+    server_user_find_hidden(hidden);
     TRY(service_init(&service, arguments, error));
     TRY(file_watch_detach(error));
-    file_watch_run(&service.server);
+    file_watch_run(&service.server, hidden);
 }
 
 enum exit_code run_service_watch(const struct arguments *arguments)

@@ -3,6 +3,7 @@
 #include "cli/service/server_files_linux.h"
 
 #include <stdlib.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/auto.h"
@@ -242,7 +243,7 @@ TEST(a_file_that_others_can_write_names_no_further_files)
         {"chown 60742 dir", "no access to the files named there"},
         {"chown 1 dir/hook", "the file that names it"},
         {"chgrp 1 dir/hook; chmod 664 dir/hook", "the file that names it"},
-        {"chown 1 dir", "the file that names it"}};
+        {"chown 1 dir; ln dir/hook dir/other", "the file that names it"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         begin("umask 022; mkdir dir; " NAMES_SECRET " >dir/hook; "
@@ -279,7 +280,7 @@ TEST(only_the_declared_type_of_file_is_given)
     expect_refusal(watch("token-auth-file", "etc/missing"), "put the file back");
     assert_string_equal(give("token-auth-file", "etc/missing"), "");
     assert_string_equal(watch("token-auth-file", "etc/plain"), "");
-    assert_string_equal(watch("manifests", "etc/manifests"), "");
+    expect_refusal(watch("manifests", "etc/manifests"), "it is a link");
     sh("cd etc; [ \"$(find * -gid 60742 | sort | xargs)\" = "
        "'manifests manifests/b.yaml plain server.yaml' ]");
     expect_secret_kept();
@@ -295,6 +296,120 @@ TEST(files_and_directories_of_others_are_refused)
     expect_refusal(give("token-auth-file", "lib/agent/key"), "cannot enter");
     sh("chgrp 1 reckon");
     expect_refusal(give("token-auth-file", "secret"), "cannot enter");
+    end();
+}
+
+/* setfacl -m u:1:rx,g::- with an empty mask, as after chmod 600. */
+static void set_acl(const char *path, const char *attribute)
+{
+    const uint32_t any = UINT32_MAX;
+    const uint32_t acl[] = {2, 0x70001, any, 0x50002, 1, 0x4, any, 0x10, any, 0x20, any};
+
+    if (setxattr(path, attribute, acl, sizeof acl, 0) != 0) {
+        end();
+        print_message("not tested: this needs POSIX ACLs\n");
+        skip();
+    }
+}
+
+TEST(the_mask_of_an_acl_is_never_raised)
+{
+    begin("umask 077; mkdir etc/dir; touch etc/dir/token etc/token");
+    set_acl("etc/token", "system.posix_acl_access");
+    set_acl("etc/dir", "system.posix_acl_access");
+    expect_refusal(watch("token-auth-file", "etc/token"), "which has an ACL");
+    expect_refusal(watch("token-auth-file", "etc/dir/token"), "which has an ACL");
+    expect_refusal(watch("manifests", "etc/dir"), "which has an ACL");
+    sh("[ \"$(stat -c %a:%g etc/token etc/dir | xargs)\" = '700:0 700:0' ]");
+    assert_string_equal(give("token-auth-file", "secret"), "");
+    set_acl(".", "system.posix_acl_default");
+    expect_refusal(watch("token-auth-file", "secret"), "has a default ACL");
+    assert_string_equal(give("token-auth-file", "secret"), "");
+    end();
+}
+
+TEST(a_private_directory_gives_only_the_named_files)
+{
+    begin("mkdir -m 700 etc/dir; umask 022; mkdir etc/dir/sub; cd etc/dir; "
+          "touch key crt sub/.other; " KUBECONFIG(
+              "client-key: dir/key, client-certificate: dir/crt") " >../hook");
+    expect_refusal(watch("incident-webhook", "etc/hook"), "dir/sub/.other, but");
+    sh("[ $(stat -c %a:%g etc/dir) = 700:0 ] && chmod 700 etc/dir/sub");
+    assert_string_equal(watch("incident-webhook", "etc/hook"), "");
+    sh("[ $(stat -c %a:%g etc/dir) = 710:60742 ] && install -m 644 secret etc/dir/late");
+    expect_refusal(watch("incident-webhook", "etc/hook"), "dir/late, but");
+    assert_string_equal(
+        transfer("data", "lib/server", (struct server_files_options){.is_return = true}), "");
+    sh("[ $(stat -c %a:%g etc/dir) = 700:0 ]");
+    end();
+}
+
+TEST(roots_own_file_in_another_users_directory_becomes_readable)
+{
+    begin("install -d -o 1 dir; umask 077; touch dir/token; ln secret dir/hard; "
+          "mkdir dir/closed; touch dir/closed/token; " KUBECONFIG("tokenFile: token") " >dir/hook");
+    assert_string_equal(watch("incident-webhook", "dir/hook"), "");
+    sh("[ \"$(stat -c %a:%g dir/hook dir/token | xargs)\" = '640:60742 640:60742' ]");
+    expect_refusal(watch("token-auth-file", "dir/hard"), "may have made it a link");
+    expect_refusal(watch("token-auth-file", "dir/closed/token"), "cannot enter");
+    expect_refusal(watch("manifests", "dir/closed"), "can change one of its directories");
+    expect_secret_kept();
+    end();
+}
+
+TEST(a_readable_file_whose_replacement_would_be_refused_is_a_warning)
+{
+    begin("install -d -o 1 dir; install -m 640 -g 60742 secret dir/token; ln -s token dir/link");
+    assert_string_equal(give("token-auth-file", "dir/link"), "");
+    expect_refusal(watch("token-auth-file", "dir/link"), "will not start after");
+    sh("chmod 777 dir");
+    assert_string_equal(give("token-auth-file", "dir/token"), "");
+    expect_refusal(watch("token-auth-file", "dir/token"), "will not start after");
+    end();
+}
+
+TEST(access_is_checked_after_the_grant)
+{
+    begin("install -d -o 1 dir; mkdir -m 700 etc/closed; touch etc/closed/token; "
+          "ln -s ../etc/closed/token dir/link; chmod 644 etc/closed/token");
+    expect_refusal(watch("token-auth-file", "dir/link"), "reckon cannot change that");
+    end();
+}
+
+TEST(a_path_through_a_hidden_directory_is_refused)
+{
+    char hidden[64];
+    const struct server_files_options options = {.hidden = hidden};
+
+    begin("mkdir -m 755 home homes; touch home/token homes/token; ln -s ../home/token etc/in; "
+          "ln -s ../secret home/out");
+    (void)snprintf(hidden, sizeof hidden, " /nowhere %s/home", top);
+    expect_refusal(transfer("token-auth-file", "etc/in", options), "systemd hides");
+    expect_refusal(transfer("token-auth-file", "home/out", options), "systemd hides");
+    assert_string_equal(transfer("token-auth-file", "homes/token", options), "");
+    expect_secret_kept();
+    end();
+}
+
+TEST(the_agents_files_are_protected_while_the_server_runs)
+{
+    begin("chmod 755 lib/agent");
+    assert_string_equal(watch("data", "lib/server"), "");
+    sh("[ $(stat -c %a lib/agent) = 750 ] && install -m 644 secret etc/kubeconfig");
+    expect_refusal(watch("data", "lib/server"), "only until it is replaced");
+    sh("chown 1 lib; rmdir lib/agent; ln -s ../etc/kubeconfig lib/agent");
+    expect_refusal(watch("data", "lib/server"), "all users have access");
+    sh("[ $(stat -c %a etc/kubeconfig) = 644 ]");
+    end();
+}
+
+TEST(unreadable_files_in_another_users_directory_are_reported)
+{
+    begin("install -d -o 1 dir; umask 077; touch dir/a.yaml dir/ca.key");
+    expect_refusal(watch("manifests", "dir"), "dir/a.yaml, and a user other than root");
+    expect_refusal(watch("pki-dir", "dir"), "dir/ca.key, and a user other than root");
+    sh("[ -z \"$(find dir -gid 60742)\" ] && chmod 644 dir/a.yaml");
+    assert_string_equal(watch("manifests", "dir"), "");
     end();
 }
 
