@@ -19,12 +19,11 @@ from tests.coverage.losses import Loser
 from tests.coverage.oracle import Oracle
 from tests.coverage.questions import Questions
 from tests.coverage.record import Record
-from tests.coverage.servers import DAY_S, KEEP_ALL, Clock, Server
+from tests.coverage.servers import DAY_S, HOUR_S, KEEP_ALL, Clock, Server
 from tests.e2e import browser, server_group
 from tests.e2e.server_group import expect
 from tests.history.specification import Specification
 from tests.programs import harness
-from tests.support import seeds
 from tests.support.polling import wait_for
 
 FAILURES_SHOWN = 8
@@ -33,9 +32,13 @@ OTHER_ROUTES = {"apply", "confirm", "getDeadline", "importObjects", "getServer"}
 
 
 def work(server, library, dice):
-    """Run the workload, which ends about now. Returns the Record and the stopped server's data."""
+    """Run the workload. Returns the Record and the stopped server's data.
+
+    It ends some hours ago, so that the times which the questions draw near its end have passed.
+    """
     steps, backup = workload.plan(dice), server.folder / "backup"
-    clock = Clock(server.folder / "clock", library, DAY_S + sum(pause for _, pause in steps))
+    behind_s = DAY_S + sum(pause for _, pause in steps) + 6 * HOUR_S
+    clock = Clock(server.folder / "clock", library, behind_s)
     server.start(*KEEP_ALL, "--backup-to", backup, environment=clock.environment)
     server.check("reckon backup key --data data > backup.key")
     done = workload.Workload(server, clock, dice)
@@ -112,14 +115,14 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     for program in "reckon", "cut_log", "clock_shift":
         parser.add_argument(program, type=os.path.realpath)
-    parser.add_argument("--offset", type=int, default=0, help="add this to the seed")
+    parser.add_argument("--seed", type=int, required=True)
     parser.add_argument("--rounds", type=int, default=1, help="ask this many times as much")
     options = parser.parse_args()
     if browser.missing():
         print("not tested: there is no " + browser.missing()[0])
         return 77
     harness.enter("helm")
-    dice = random.Random(seeds.choose() + options.offset)
+    dice = random.Random(options.seed)
     with server_group.memory_folder() as name:
         with Server(options.reckon, pathlib.Path(name, "complete")) as server:
             run = Run(options, pathlib.Path(name), server, dice)

@@ -318,8 +318,6 @@ def incidents(oracle, start, end):
     got = oracle.ask("/record/incidents", {**parameters, **period(start, end)})
     if loss.is_expired(end):
         return oracle.check_expired(got)
-    if got.code == 400 and loss.is_discarded(start):  # Such a revision stands for the restore.
-        return require(not start.is_time and end.is_time, "the range is reversed", got)
     want = oracle.complete.get("/record/incidents", **parameters, **oracle.narrow(start, end))
     require(got.code == 200, "the copy answers", got)
     oracle.expect_period(start, end)

@@ -87,6 +87,22 @@ static bool needs_exact_start(const struct question_run *run, const struct when 
     return from != NULL && from->revision != 0;
 }
 
+/* A revision that a restore discarded means the restore itself, and such a time the state before
+ * it. So a period within the lost history can seem reversed. */
+static enum err check_reversed(const struct question_run *run)
+{
+    const struct coverage_period *period = &run->period;
+    struct coverage_restore at_start = {0}, at_end = {0};
+
+    if (!period->starts_at_time && period->ends_at_time) {
+        TRY(coverage_find_restore(run->query->log, &period->from, false, &at_start));
+        TRY(coverage_find_restore(run->query->log, &period->to, true, &at_end));
+    }
+    return at_start.time_ms != 0 && at_start.time_ms == at_end.time_ms
+               ? ERR_OK
+               : error_set(run->error, ERR_INVALID, "the end of the range is before its start");
+}
+
 enum err query_question_find_period(struct question_run *run)
 {
     const struct history_request *request = &run->question->request;
@@ -109,7 +125,7 @@ enum err query_question_find_period(struct question_run *run)
         return ERR_GONE;
     }
     if (has_end && period->to.revision < period->from.revision && request->from.size > 0) {
-        return error_set(run->error, ERR_INVALID, "the end of the range is before its start");
+        TRY(check_reversed(run));
     }
     if ((verb == QUERY_WHO_CAN && start.size == 0) ||
         (has_end && period->to.index < period->from.index)) {
