@@ -98,8 +98,7 @@ class Run:
         self.compare("erased", lambda copy: loser.trim(copy, "anywhere"), True)
         self.compare("restored", lambda copy: loser.restore(copy, backup, dice.random() < 0.5),
                      dice.random() < 0.3)
-        self.compare("aged", lambda copy: loser.expire(copy, "anywhere"), False, pages.run,
-                     manual.run)
+        self.compare("aged", loser.expire, False, pages.run, manual.run)
         mirror_gap.run(self.record.server, self.options.reckon, dice, self.observe, self.failures)
 
     def check_reach(self):

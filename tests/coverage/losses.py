@@ -54,14 +54,21 @@ class Loser:
         expect(loss.edge_entry <= who["entry"], ("nothing later is lost", loss, who))
         return loss
 
-    def expire(self, copy, place):
-        """The server's own retention removes what is older than some days."""
+    def expire(self, copy):
+        """The server's own retention removes what is older than some days.
+
+        The cut is some days after the first entry, so that this is overdue. The writes only make
+        the server check sooner.
+        """
         def has_expired():
             copy.ask("/api/v1/namespaces/default/events", body={
                 "metadata": {"generateName": "tick-"}, "involvedObject": {"namespace": "default"}})
             return copy.ask("/at/1/api/v1/namespaces").code == 410
 
-        loss, who = Loss(), self.choose_cut(place, self.record.by_users()[-2]["who"]["revision"])
+        changes = self.record.select(0, self.record.by_users()[-2]["who"]["revision"])
+        earliest = seconds(changes[0]["who"]["time"]) + 3 * DAY_S
+        loss, who = Loss(), self.dice.choice(
+            [one["who"] for one in changes if seconds(one["who"]["time"]) > earliest])
         days = int((time.time() - seconds(who["time"]) - 60) // DAY_S)
         copy.copy_from(self.original)
         self.cut(copy, who)

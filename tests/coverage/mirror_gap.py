@@ -14,6 +14,8 @@ from tests.support.polling import wait_for
 
 NAMESPACE = "mirrored"
 MAPS = "/api/v1/namespaces/%s/configmaps" % NAMESPACE
+NO_SECRETS = "the Secrets of its source only since"
+ONE_MAP = {"type": "configmaps", "namespace": NAMESPACE, "name": "a"}
 SCOPE = "type=configmaps&namespace=" + NAMESPACE
 
 
@@ -92,8 +94,28 @@ def compare_gap(pair, gap):
         client.get("/at/%s%s" % (middle, MAPS))
         require("may have missed" in str(client.warnings()), "a read warns", client.warnings())
         code, got = client.send("POST", "/record/rollback", {
-            "to": middle, "dryRun": True, "objects": [{"type": "ns", "name": NAMESPACE}]})
+            "to": middle, "dryRun": True, "objects": [ONE_MAP]})
         require(code == 409 and "may have missed" in got["message"], "a rollback is refused", got)
+
+
+def compare_secrets(pair):
+    """Before the gap, the mirror had no Secrets. A rollback must not take them for new ones."""
+    client, before = pair.mirror.client, pair.marks[0].mirror
+    got = client.get("/record/history?type=secrets&from=%d&to=%d" % (before, pair.marks[1].mirror))
+    require(NO_SECRETS in str(got["coverage"]), "a query warns", got)
+    client.get("/at/%d/api/v1/secrets" % before)
+    require(NO_SECRETS in str(client.warnings()), "a read warns", client.warnings())
+    for target, wanted in ({"type": "ns", "name": NAMESPACE}, 409), (ONE_MAP, 200):
+        code, got = client.send("POST", "/record/rollback", {
+            "to": before, "dryRun": True, "objects": [target]})
+        require(code == wanted and (code == 200 or NO_SECRETS in got["message"]),
+                "only a rollback that includes Secrets is refused", got)
+
+
+def compare_stopped(pair):
+    pair.mirror.run("history", "configmaps", "-n", NAMESPACE, "--since", str(pair.marks[1].mirror))
+    require("may lack the changes" in " ".join(pair.mirror.stderr.split()),
+            "a stopped mirror warns", pair.mirror.stderr)
 
 
 def run(source, reckon, dice, observe, failures):
@@ -105,7 +127,7 @@ def run(source, reckon, dice, observe, failures):
 
     source.enter()
     config = str(source.folder / "kubeconfig")
-    with Mirror(source.folder / "mirror", config, reckon=reckon) as mirror:
+    with Mirror(source.folder / "mirror", config, "--without-secrets", reckon=reckon) as mirror:
         pair = Pair(source, mirror, dice)
         mirror.wait_for_sync()
         pair.write("/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
@@ -118,6 +140,8 @@ def run(source, reckon, dice, observe, failures):
         for name in "abbc":
             pair.edit(name)
         pair.write(MAPS + "/brief", method="DELETE")
+        check(compare_stopped)
+        mirror.command.remove("--without-secrets")
         mirror.start()
         observe(mirror.client)
         gap = wait_for("the gap is closed", lambda: (
@@ -128,3 +152,4 @@ def run(source, reckon, dice, observe, failures):
             for start, end in itertools.combinations(pair.marks, 2):
                 check(compare_period, route, start, end)
         check(compare_gap, gap)
+        check(compare_secrets)

@@ -33,10 +33,11 @@ class Questions:
         times = {seconds(item["who"]["time"]) + dice.choice((2, 120, 2 * HOUR_S))
                  for item in dice.sample(record.by_users(record.begin), 5)}
         times |= {loss.edge_time + step for step in (-1, 1, 2 * HOUR_S) if loss.edge}
+        created = seconds(record.changes[0]["who"]["time"]) + 1
         # The edge has milliseconds, so a time in its second may lie on either side.
         self.points = [record.point(text) for text in sorted({
             *(str(one) for one in revisions if one <= record.end),
-            *(timestamp(one) for one in times if one != loss.edge_time)})]
+            *(timestamp(one) for one in times if created < one != loss.edge_time)})]
         self.points = [one for one in self.points
                        if one.is_time or one.revision == int(one.text)]
 

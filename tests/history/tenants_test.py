@@ -168,6 +168,26 @@ def expect_audited(cluster, user, key):
              retry_on=())
 
 
+def check_warnings(api):
+    """The tenant is told that something may be hidden, but not what."""
+    definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+    api.ask("POST", definitions, {"metadata": {"name": "aces.example.com"}, "spec": {
+        "group": "example.com", "scope": "Namespaced", "names": {"plural": "aces", "kind": "Ace"},
+        "versions": [{"name": "v1", "served": True, "storage": True,
+                      "schema": {"openAPIV3Schema": {"type": "object"}}}]}})
+    api.ask("DELETE", definitions + "/aces.example.com")
+    wait_for("the CRD is gone", lambda: not api.get(definitions)["items"])
+    api.ask("POST", RBAC + "/namespaces/shop/rolebindings", {
+        "metadata": {"name": "editor"}, "subjects": [{"kind": "User", "name": "editor"}],
+        "roleRef": {"kind": "ClusterRole", "name": "admin"}})
+    api.ask("POST", RBAC + "/clusterrolebindings", {
+        "metadata": {"name": "editor"}, "subjects": [{"kind": "User", "name": "editor"}],
+        "roleRef": {"kind": "ClusterRole", "name": "reckon:past"}})
+    text = request(api, "editor", "/record/history?namespace=shop&from=-90d").read()
+    if b"before this namespace was created" not in text or b"aces.example" in text:
+        raise SystemExit("wrong warnings: %s" % json.loads(text).get("coverage"))
+
+
 def run(cluster, api):
     kinds = list(find_kinds(api))
     api.ask("POST", RBAC + "/clusterroles", {
@@ -210,6 +230,7 @@ def run(cluster, api):
         check(api, sum(routes.values(), []), MARKER.encode())
     print("%d kinds, %d requests" % (len(kinds), len(probes)))
     check_audit(cluster, api)
+    check_warnings(api)
 
 
 def main():

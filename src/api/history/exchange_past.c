@@ -251,6 +251,10 @@ static void fail_past(struct exchange *exchange)
         exchange_reject(exchange, 410, "Expired", "%s", past_read->error.text);
     } else if (past_read->result == ERR_GONE) {
         fail_too_old(exchange);
+    } else if (past_read->result == ERR_EXISTS && past_read->gone.size > 0) {
+        exchange_reject(exchange, 404, "NotFound",
+            "this object exists, so there is nothing to undelete; reckon history lists any earlier "
+            "deletion");
     } else if (past_read->result == ERR_NOT_FOUND && past_read->gone.size > 0) {
         exchange_past_fail_absent(exchange, &past_read->coverage.start,
             bytes_of_string("the retained history has no deletion of this object"));

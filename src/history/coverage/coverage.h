@@ -41,6 +41,7 @@ struct coverage_question {
     bool reads_group;               /* The other kinds of its API group are read too. */
     struct bytes namespace, name;   /* Empty: all. */
     uint64_t now_ms;
+    bool is_offline; /* No server is adding to this log. */
     /* Whether the user may see this change; NULL: the user may see all. */
     bool (*is_allowed)(void *data, const struct past_change *change);
     void *data;
@@ -119,7 +120,8 @@ MUST_USE enum err coverage_check_state(
 
 /* -- Mirrors (coverage_mirror.c) --------------------------------------------------------------- */
 
-/* State the gaps that overlap the period. A cluster has none. */
+/* State the gaps that overlap the period. A cluster has none. A statement without "from" comes
+ * first, and means that the mirror had no copy of something at all. */
 void coverage_check_gaps(struct coverage *coverage, const struct coverage_period *period);
 
 /* -- Permissions (coverage_access.c) ----------------------------------------------------------- */

@@ -68,12 +68,30 @@ static void check_all_kinds(struct access *access)
     while ((entry = registry_walk_next(&walk)) != NULL) {
         check_kind(access, entry->storage);
     }
+}
+
+/* Discovery no longer lists these kinds, so they are neither named nor counted. */
+static void check_deleted_kinds(struct access *access)
+{
+    const struct view *types = access->coverage->question.types;
+    struct access deleted = {.coverage = access->coverage, .revision = access->revision};
+    const struct registry_entry *entry;
+    struct registry_walk walk;
+
+    if (types == NULL) {
+        return;
+    }
     registry_walk_tombstones(&walk, types, bytes_of(NULL, 0));
     while ((entry = registry_walk_next(&walk)) != NULL) {
-        if (registry_definition(types, bytes_of_string(entry->storage->group),
-                bytes_of_string(entry->storage->plural)) == NULL) {
-            check_kind(access, entry->storage);
-        }
+        check_kind(&deleted, entry->storage);
+    }
+    if (access->allowed_count == 0) {
+        access->allowed_count = deleted.allowed_count;
+    }
+    if (access->denied_count == 0 && deleted.denied_count > 0) {
+        coverage_names_add(
+            &access->coverage->tree, &access->denied, bytes_of_string("deleted custom resources"));
+        access->denied_count = 1;
     }
 }
 
@@ -92,6 +110,7 @@ bool coverage_check_access(struct coverage *coverage, uint64_t from)
         check_kind(&access, question->kind);
     } else {
         check_all_kinds(&access);
+        check_deleted_kinds(&access);
     }
     coverage->is_restricted = access.denied_count > 0;
     if (coverage->is_restricted && access.allowed_count == 0) {

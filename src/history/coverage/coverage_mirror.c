@@ -3,6 +3,7 @@
 #include "history/coverage/coverage_impl.h"
 
 #include "base/text.h"
+#include "schema/builtin.h"
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
 
@@ -88,6 +89,40 @@ static const struct doc *add_beginning(struct coverage *coverage, const struct d
     return first;
 }
 
+static void check_secrets(
+    struct coverage *coverage, const struct doc *status, const struct coverage_period *period)
+{
+    const uint64_t since_ms = mirror_time_ms(status, KEY_OF(MirrorStatus.secretsSince));
+
+    if (GET_BOOL(status, MirrorStatus.withoutSecrets)) {
+        if (coverage->question.kind == builtin_kind(KIND_SECRET)) {
+            coverage_check_resources(coverage);
+        }
+    } else if (period->from.time_ms < since_ms && reads(coverage, bytes_of_string("secrets"))) {
+        coverage_add_interval(coverage, COVERAGE_MIRROR,
+            tree_format(&coverage->tree, "the mirror has the Secrets of its source only since %.*s",
+                TEXT_OF(GET_TEXT(status, MirrorStatus.secretsSince))),
+            0, since_ms);
+    }
+}
+
+/* A mirror records the time for which it was stopped only when it starts again. */
+static void check_stopped(
+    struct coverage *coverage, const struct doc *status, const struct coverage_period *period)
+{
+    const char *key = HAS(status, MirrorStatus.currentUntil) ? KEY_OF(MirrorStatus.currentUntil)
+                                                             : KEY_OF(MirrorStatus.since);
+    const uint64_t until_ms = mirror_time_ms(status, key);
+
+    if (coverage->question.is_offline && period->to.time_ms > until_ms) {
+        coverage_add_interval(coverage, COVERAGE_MIRROR,
+            tree_format(&coverage->tree,
+                "the mirror was read offline, and may lack the changes of its source after %.*s",
+                TEXT_OF(tree_text(status, key))),
+            until_ms, 0);
+    }
+}
+
 void coverage_check_gaps(struct coverage *coverage, const struct coverage_period *period)
 {
     const struct doc *stated = NULL;
@@ -97,6 +132,7 @@ void coverage_check_gaps(struct coverage *coverage, const struct coverage_period
     if (!read_status(coverage, &status)) {
         return;
     }
+    check_secrets(coverage, &status, period);
     if (period->starts_earlier && !coverage->start.is_truncated) {
         stated = add_beginning(coverage, &status);
     }
@@ -110,6 +146,7 @@ void coverage_check_gaps(struct coverage *coverage, const struct coverage_period
             text_format(coverage->tree.arena, "further gaps of the mirror in the period: %u",
                 count - GAPS_SHOWN));
     }
+    check_stopped(coverage, &status, period);
 }
 
 static void add_if_read(

@@ -45,8 +45,12 @@ enum err last_seen_find(const struct past_log *log, struct bytes key, struct whe
         .data = &search};
     enum err err = past_changes(log, &walk);
 
-    if (!search.is_over || search.index == 0) {
-        return err == ERR_OK || search.is_over ? ERR_NOT_FOUND : err;
+    if (!search.is_over) {
+        TRY(err);
+        return search.index != 0 ? ERR_GONE : ERR_NOT_FOUND;
+    }
+    if (search.index == 0) {
+        return ERR_EXISTS;
     }
     err = past_log_read(log, search.index, on_entry, &search);
     if (err != ERR_CANCELED) {

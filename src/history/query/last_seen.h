@@ -11,8 +11,8 @@
 
 /*
  * The point in time just before the object with the encoded `key` was deleted or marked for
- * deletion. ERR_NOT_FOUND: it exists, or the retained log has no trace of it. Errors as
- * past_changes().
+ * deletion. ERR_NOT_FOUND: the retained log has no change of it; ERR_EXISTS: its last change left
+ * it alive; ERR_GONE: its deletion began before the log does. Other errors as past_changes().
  */
 MUST_USE enum err last_seen_find(
     const struct past_log *log, struct bytes key, struct when *out_when);

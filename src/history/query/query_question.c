@@ -404,6 +404,7 @@ enum err query_question_run(const struct query_question *question,
             .namespace = run.subject.namespace,
             .name = run.subject.name,
             .now_ms = now_ms,
+            .is_offline = !query.has_state,
             .is_allowed = query.is_allowed,
             .data = query.data},
         arena);

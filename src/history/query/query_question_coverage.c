@@ -28,9 +28,11 @@ static const struct doc *last_of(const struct doc *items)
     return tree_count(items) > 0 ? &items->elements[items->count - 1] : NULL;
 }
 
+/* Without a start, the question is not about an earlier namespace of the same name. */
 static void check_access(const struct question_run *run)
 {
-    (void)coverage_check_access(run->query->coverage, run->after);
+    (void)coverage_check_access(run->query->coverage,
+        run->question->request.from.size > 0 ? run->period.from.revision : run->after);
 }
 
 static void check_future(const struct question_run *run)

@@ -268,8 +268,9 @@ static enum err begin_status(struct mirror_host *host)
     }
     mirror_status_set(
         &host->status, KEY_OF(MirrorStatus.secrets), doc_bool(settings->keeps_secrets));
-    mirror_status_set(
-        &host->status, KEY_OF(MirrorStatus.withoutSecrets), doc_bool(settings->skips_secrets));
+    /* It stays set until Secrets are watched, which also sets `secretsSince`. */
+    mirror_status_set(&host->status, KEY_OF(MirrorStatus.withoutSecrets),
+        doc_bool(settings->skips_secrets || GET_BOOL(&stored, MirrorStatus.withoutSecrets)));
     if (TEXT_IS(&stored, MirrorStatus.authors, "audit")) {
         set_delay(host, delay_ms, true);
     } else {

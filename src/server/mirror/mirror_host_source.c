@@ -7,6 +7,7 @@
 #include "api/client/list_watch.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "base/try.h"
 #include "base/uuid.h"
 #include "schema/builtin.h"
@@ -159,6 +160,17 @@ static void set_without_secrets(struct mirror_host *host, bool is_without)
     mirror_host_wake(host);
 }
 
+/* The listed Secrets are still in the queue, and will look as if they were created then. */
+static void record_first_secrets(struct mirror_host *host)
+{
+    char since[TIMESTAMP_MS_SIZE + 1];
+
+    timestamp_write_ms(
+        env_wall_ms(host->options.env) + host->delay_ms + MIRROR_HOST_MARGIN_MS, since);
+    mirror_status_set(&host->status, KEY_OF(MirrorStatus.secretsSince), doc_text(since));
+    set_without_secrets(host, false);
+}
+
 static void on_watching(void *data)
 {
     struct followed *followed = data;
@@ -174,8 +186,9 @@ static void on_watching(void *data)
         mirror_host_report(followed->host, &(struct mirror_subject){.resource = followed->name},
             bytes_of(NULL, 0));
     }
-    if (is_optional(followed)) {
-        set_without_secrets(followed->host, false);
+    if (followed->resource.kind == builtin_kind(KIND_SECRET) &&
+        GET_BOOL(&followed->host->status.fields, MirrorStatus.withoutSecrets)) {
+        record_first_secrets(followed->host);
     }
     followed->lost_ms = 0;
     followed->refusals = 0;

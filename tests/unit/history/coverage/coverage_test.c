@@ -140,6 +140,21 @@ TEST_WITH(a_mirror_lacks_its_gaps_and_the_time_before_it, begin, end)
     assert_string_equal(missing_of(AT(20), NULL), "");
 }
 
+TEST_WITH(a_mirror_lacks_secrets_that_it_did_not_record_and_the_time_after_its_end, begin, end)
+{
+    rig.time_ms = 10000;
+    put(object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME),
+        yaml_doc("{status: {since: '1970-01-01T00:00:10Z', gaps: [], "
+                 "secretsSince: '1970-01-01T00:00:30Z', currentUntil: '1970-01-01T00:00:50Z'}}"));
+    assert_string_equal(missing_of(AT(20), NULL), "mirror ..00:30");
+    assert_string_equal(missing_of(AT(30), NULL), "");
+    question.kind = builtin_kind(KIND_POD);
+    assert_string_equal(missing_of(AT(20), NULL), "");
+    question.is_offline = true;
+    assert_string_equal(missing_of(AT(20), AT(50)), "");
+    assert_string_equal(missing_of(AT(20), NULL), "mirror 00:50..");
+}
+
 static const char *allowed;
 
 static bool allows_one(void *data, const struct past_change *change)
