@@ -5,14 +5,22 @@
  *
  * All nodes that wait are served by one decision, in the order in which they came: so two leaders
  * who do not know of one another change the same nodes, and only one of them succeeds.
+ *
+ * Services and NetworkPolicies know a pod by its address, so a part is not reused while a pod lists
+ * an address in it. Only that pod's own node may get it back. Parts are assigned in rotation,
+ * because other nodes' rules and clients' caches outlast the pods.
  */
+#include <stdio.h>
+
 #include "base/ip.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "controllers/cache/key_cache.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
+#include "controllers/service/endpoint_pod.h"
 #include "schema/builtin.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -24,13 +32,18 @@ enum { WAITING_MAX = 256, PARTS_MAX = 1 << CLUSTER_CONFIG_NODE_BITS_MAX };
 
 /* The tables of the cache. Numbers are big-endian, so that they sort. */
 enum table {
-    FILED = 1, /* By node: the table and the group of its other entry. */
-    WAITING,   /* By the revision of their creation: the nodes without a range. */
-    TAKEN,     /* By part: how many nodes have it as their only one. */
-    WIDE       /* By name: the nodes that have several parts. */
+    FILED = 1,  /* By node: the table and the group of its other entry. */
+    WAITING,    /* By the revision of their creation: the nodes without a range. */
+    TAKEN,      /* By part: how many nodes have it as their only one, plus its HELD_COUNT. */
+    WIDE,       /* By name: the nodes that have several parts. */
+    HELD,       /* By node, which may be gone: the parts outside its range that its pods use. */
+    HELD_COUNT, /* By part: its entries in HELD. */
+    CURSOR      /* One entry: the cursor of the rotation. */
 };
 
-enum { NUMBER_SIZE = 8 };
+/* A cursor has two numbers: the creation revision of the newest node that was seen with a range,
+ * and the part after that range. */
+enum { NUMBER_SIZE = 8, CURSOR_SIZE = 2 * NUMBER_SIZE };
 
 /* What a pass over the nodes finds. */
 struct pass {
@@ -42,13 +55,70 @@ struct pass {
     bool is_taken[PARTS_MAX]; /* By a node in WIDE. */
     const struct object *waiting[WAITING_MAX];
     uint32_t count;
+    uint32_t start, passed; /* Where the rotation began, and how many parts it has passed. */
 };
+
+/* Find the part that `pod` holds: it has an address there, outside the range of its node. */
+static bool find_held_part(const struct view *view, const struct cluster_config *config,
+    const struct object *pod, uint64_t *out_part)
+{
+    struct cluster_config own_config;
+    struct endpoint_pod facts;
+    struct ip_network range;
+    struct object_key key;
+    const struct object *node;
+    struct ip ip;
+
+    if (pod == NULL ||
+        !(object_peek_has(pod, "status", "podIP") || object_peek_has(pod, "status", "podIPs"))) {
+        return false;
+    }
+    endpoint_pod_read(pod, &facts);
+    if (facts.is_finished || facts.node.size == 0 || !ip_read(facts.addresses[0], &ip)) {
+        return false;
+    }
+    key = lookup_cluster_key(KIND_NODE, facts.node);
+    node = view_get(view, &key);
+    if (node != NULL && ip_network_read(object_peek_text(node, "spec", "podCIDR"), &range) &&
+        ip_network_contains(&range, &ip)) {
+        return false;
+    }
+    if (config == NULL) { /* Few pods get here, so the change handler reads it only now. */
+        own_config = view_config(view);
+        config = &own_config;
+    }
+    *out_part =
+        (ip_number(&ip) - ip_number(&config->pods.base)) >> (IP_V4_SIZE * 8 - config->node_mask);
+    return ip_network_contains(&config->pods, &ip);
+}
+
+static void on_pod_change(
+    const struct change *change, const struct view *view, struct reactor_touch *touch)
+{
+    const struct object *const versions[] = {change->before, change->after};
+    uint64_t part;
+
+    if (lookup_is_unchanged(change, "status", "podIPs") &&
+        lookup_is_unchanged(change, "status", "podIP") &&
+        lookup_is_unchanged(change, "status", "phase") &&
+        lookup_is_unchanged(change, "spec", "nodeName")) {
+        return;
+    }
+    for (size_t i = 0; i < 2; i++) {
+        if (find_held_part(view, NULL, versions[i], &part)) {
+            key_cache_mark(touch, bytes_of_string(KEY),
+                (struct key_cache_entry){
+                    .group = object_peek_text(versions[i], "spec", "nodeName")});
+        }
+    }
+}
 
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
-    (void)view;
-    if (kind->builtin == KIND_CLUSTER_CONFIG) {
+    if (kind->builtin == KIND_POD) {
+        on_pod_change(change, view, touch);
+    } else if (kind->builtin == KIND_CLUSTER_CONFIG) {
         key_cache_drop(touch, bytes_of_string(KEY));
     } else if (kind->builtin == KIND_NODE &&
                (!lookup_is_unchanged(change, "spec", "podCIDR") ||
@@ -104,6 +174,77 @@ static void set_entry(
     }
 }
 
+/* The cursor in `cache`, which may be NULL. Empty if there is none. */
+static struct bytes get_cursor(const struct key_cache *cache)
+{
+    struct key_cache_entry entry;
+
+    return cache != NULL && key_cache_next_group(cache, CURSOR, NULL, &entry) ? entry.value
+                                                                              : bytes_of(NULL, 0);
+}
+
+static void advance_cursor(struct key_cache *cache, struct bytes cursor)
+{
+    struct bytes old = get_cursor(cache);
+
+    if (cursor.size == CURSOR_SIZE &&
+        (old.size == 0 || memcmp(cursor.base, old.base, CURSOR_SIZE) > 0)) {
+        key_cache_put(cache, CURSOR,
+            (struct key_cache_entry){.group = bytes_of_string(KEY), .value = cursor});
+    }
+}
+
+/* The cursor may come from a deleted node, so a replay needs it in the log. A new leader continues
+ * after the newest node that exists. */
+static enum err measure(const struct reactor_input *input, struct buffer *out_measured)
+{
+    struct bytes cursor = get_cursor(key_cache_get(*input->memory, input->key));
+
+    return cursor.size == 0 ? ERR_OK : buffer_append(out_measured, cursor.base, cursor.size);
+}
+
+static void count_hold(struct key_cache *cache, struct bytes part, int64_t delta)
+{
+    key_cache_add(cache, TAKEN, part, delta);
+    key_cache_add(cache, HELD_COUNT, part, delta);
+}
+
+static void file_pod(const struct pass *pass, const struct object *pod)
+{
+    uint8_t number[NUMBER_SIZE];
+    uint64_t part, before;
+    char name[16];
+
+    if (!find_held_part(pass->view, &pass->config, pod, &part)) {
+        return;
+    }
+    (void)snprintf(name, sizeof name, "%u", (unsigned)part);
+    before = key_cache_count(pass->cache, HELD);
+    key_cache_put(pass->cache, HELD,
+        (struct key_cache_entry){.group = object_peek_text(pod, "spec", "nodeName"),
+            .name = bytes_of_string(name),
+            .value = key_cache_number(part, number)});
+    if (key_cache_count(pass->cache, HELD) > before) {
+        count_hold(pass->cache, bytes_of(number, sizeof number), 1);
+    }
+}
+
+static void refile_pods(const struct pass *pass, struct bytes node)
+{
+    struct key_cache_entry held;
+    struct index_walk walk;
+    const struct object *pod;
+
+    while (key_cache_find(pass->cache, HELD, node, &held)) {
+        count_hold(pass->cache, held.value, -1);
+        key_cache_remove(pass->cache, HELD, held);
+    }
+    view_find(&walk, pass->view, INDEX_BY_NODE, node);
+    while ((pod = index_walk_next(&walk)) != NULL) {
+        file_pod(pass, pod);
+    }
+}
+
 static void file_node(const struct pass *pass, const struct object *node)
 {
     struct bytes name = lookup_key(node).name;
@@ -111,6 +252,11 @@ static void file_node(const struct pass *pass, const struct object *node)
     uint64_t first, count = find_parts(pass, node, &first);
 
     if (count > 0) {
+        uint8_t cursor[CURSOR_SIZE];
+
+        bytes_put_key_u64(cursor, object_created_revision(node));
+        bytes_put_key_u64(cursor + NUMBER_SIZE, first + count);
+        advance_cursor(pass->cache, bytes_of(cursor, sizeof cursor));
         place[0] = count == 1 ? TAKEN : WIDE;
         bytes_put_key_u64(place + 1, first);
     } else if (object_peek_text(node, "spec", "podCIDR").size == 0 &&
@@ -129,13 +275,17 @@ static void refresh_cache(const struct pass *pass)
 {
     struct key_cache *cache = pass->cache;
     struct key_cache_entry mark, filed;
-    const struct object *node;
+    const struct object *node, *pod;
     struct view_list list;
 
     if (!cache->is_built) {
         lookup_list_all(&list, pass->view, KIND_NODE);
         while ((node = view_list_next(&list)) != NULL) {
             file_node(pass, node);
+        }
+        lookup_list_all(&list, pass->view, KIND_POD);
+        while ((pod = view_list_next(&list)) != NULL) {
+            file_pod(pass, pod);
         }
         cache->is_built = true;
     }
@@ -148,6 +298,7 @@ static void refresh_cache(const struct pass *pass)
         if (node != NULL) {
             file_node(pass, node);
         }
+        refile_pods(pass, mark.group);
         key_cache_remove(cache, KEY_CACHE_MARKED, mark);
     }
 }
@@ -206,6 +357,41 @@ static uint32_t find_free(const struct pass *pass, uint32_t low)
     return low;
 }
 
+/* Return the next free part in the rotation, or `pass->parts` after a full turn. */
+static uint32_t take_next(struct pass *pass)
+{
+    while (pass->passed < pass->parts) {
+        uint32_t low = (pass->start + pass->passed) % pass->parts, part = find_free(pass, low);
+
+        pass->passed += part - low;
+        if (part < pass->parts && pass->passed < pass->parts) {
+            pass->passed++;
+            return part;
+        }
+    }
+    return pass->parts;
+}
+
+/* Whether the part of an entry in HELD is taken by exactly `holds` such entries, and by no node. */
+static bool is_only_held(const struct pass *pass, const struct key_cache_entry *held, int64_t holds)
+{
+    uint64_t part = bytes_get_key_u64(held->value.base);
+
+    return part < pass->parts && !pass->is_taken[part] &&
+           key_cache_counter(pass->cache, TAKEN, held->value) == holds;
+}
+
+/* A node that registers again gets the part that only its own pods use, so they keep running. */
+static uint32_t choose_part(struct pass *pass, const struct object *node)
+{
+    struct key_cache_entry held;
+
+    return key_cache_find(pass->cache, HELD, lookup_key(node).name, &held) &&
+                   is_only_held(pass, &held, 1)
+               ? (uint32_t)bytes_get_key_u64(held.value.base)
+               : take_next(pass);
+}
+
 static enum err find_ipv6(const struct reactor_input *input, struct pass *pass)
 {
     struct object_key key = object_key_of("networking.k8s.io", "servicecidrs", "", "kubernetes");
@@ -238,6 +424,25 @@ static struct doc make_part(
     return tree_format(tree, "%s/%u", text, mask);
 }
 
+/* Name a part that becomes free with its pods, as the end of a message. Empty if there is none. */
+static struct doc describe_hold(const struct pass *pass, struct tree *tree)
+{
+    struct key_cache_entry held;
+
+    for (bool is_found = key_cache_next_group(pass->cache, HELD, NULL, &held); is_found;
+         is_found = key_cache_next(pass->cache, HELD, &held)) {
+        if (is_only_held(pass, &held, key_cache_counter(pass->cache, HELD_COUNT, held.value))) {
+            struct doc range = make_part(tree, &pass->config.pods, pass->config.node_mask,
+                (uint32_t)bytes_get_key_u64(held.value.base));
+
+            return tree_format(tree,
+                ": waiting for %.*s, in which pods of node %.*s still have addresses",
+                TEXT_OF(doc_bytes(&range)), TEXT_OF(held.group));
+        }
+    }
+    return doc_text("");
+}
+
 static enum err give(const struct reactor_input *input, const struct object *object,
     uint32_t network, const struct pass *pass, struct reaction *reaction)
 {
@@ -251,13 +456,16 @@ static enum err give(const struct reactor_input *input, const struct object *obj
     if (err != ERR_OK) {
         return err;
     }
+    tree_init(&tree, input->arena);
     if (network == pass->parts) {
+        struct doc hold = describe_hold(pass, &tree);
+
+        TRY(tree.err);
         event.about = node;
-        reaction_note(reaction, input->arena, &event, true, "Node %.*s status is now: %s",
-            TEXT_OF(lookup_key(object).name), "CIDRNotAvailable");
+        reaction_note(reaction, input->arena, &event, true, "Node %.*s status is now: %s%.*s",
+            TEXT_OF(lookup_key(object).name), "CIDRNotAvailable", TEXT_OF(doc_bytes(&hold)));
         return ERR_OK;
     }
-    tree_init(&tree, input->arena);
     spec = tree_object_in(&tree, &node, "spec");
     if (spec != NULL) {
         struct doc text = make_part(&tree, &pass->config.pods, pass->config.node_mask, network);
@@ -275,7 +483,7 @@ static enum err give(const struct reactor_input *input, const struct object *obj
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct pass *pass = arena_alloc(input->arena, sizeof *pass);
-    uint32_t network = 0;
+    struct bytes cursor;
     enum err err = ERR_OK;
 
     if (pass == NULL) {
@@ -292,6 +500,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (pass->cache == NULL) {
         return ERR_NO_MEMORY;
     }
+    advance_cursor(pass->cache, input->measured);
     find_nodes(pass);
     if (pass->count > 0) {
         err = find_ipv6(input, pass);
@@ -299,16 +508,21 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (pass->has_ipv6 && pass->parts >> (pass->config.node_mask6 - pass->config.pods6.bits) != 0) {
         pass->parts = 1u << (pass->config.node_mask6 - pass->config.pods6.bits);
     }
+    cursor = get_cursor(pass->cache);
+    if (cursor.size > 0) {
+        pass->start = (uint32_t)(bytes_get_key_u64(cursor.base + NUMBER_SIZE) % pass->parts);
+    }
     for (uint32_t i = 0; i < pass->count && err == ERR_OK; i++) {
-        network = find_free(pass, network);
-        err = give(input, pass->waiting[i], network, pass, out_reaction);
-        network += network < pass->parts;
+        const struct object *node = pass->waiting[i];
+
+        err = give(input, node, choose_part(pass, node), pass, out_reaction);
     }
     return key_cache_close(input, pass->cache, err);
 }
 
 const struct reactor node_network_reactor = {.name = "node-ipam-controller",
-    .version = 3,
+    .version = 4,
     .on_change = on_change,
+    .measure = measure,
     .react = react,
     .forget = key_cache_forget};

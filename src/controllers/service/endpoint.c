@@ -34,7 +34,7 @@ static void enqueue_services_of_pod(
     }
 }
 
-/* A change of a node's zone affects all endpoints on that node. */
+/* A node's creation or deletion, or a change of its zone, affects all endpoints on that node. */
 static void enqueue_services_of_node(
     const struct change *change, const struct view *view, struct reactor_touch *touch)
 {
@@ -43,15 +43,15 @@ static void enqueue_services_of_node(
     struct index_walk walk;
     const struct object *pod;
 
-    if (change->before == NULL || change->after == NULL) {
-        return;
+    if (change->before != NULL && change->after != NULL) {
+        (void)object_peek_label(change->before, key, &before);
+        (void)object_peek_label(change->after, key, &after);
+        if (bytes_are_equal(before, after)) {
+            return;
+        }
     }
-    (void)object_peek_label(change->before, key, &before);
-    (void)object_peek_label(change->after, key, &after);
-    if (bytes_are_equal(before, after)) {
-        return;
-    }
-    view_find(&walk, view, INDEX_BY_NODE, lookup_key(change->after).name);
+    view_find(&walk, view, INDEX_BY_NODE,
+        lookup_key(change->after != NULL ? change->after : change->before).name);
     while ((pod = index_walk_next(&walk)) != NULL) {
         service_pods_enqueue(view, pod, touch);
     }
@@ -173,7 +173,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor endpoint_reactor = {.name = "endpointslice-controller",
-    .version = 5,
+    .version = 6,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react};

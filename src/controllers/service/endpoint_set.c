@@ -19,11 +19,16 @@
 
 /* -- Nodes ------------------------------------------------------------------------------------- */
 
-/* Return the node's zone label, or empty. */
-static struct bytes zone_of(const struct endpoint_set *set, struct bytes node)
+static const struct object *find_node(const struct endpoint_set *set, struct bytes name)
 {
-    struct object_key key = {.resource = bytes_of_string("nodes"), .name = node};
-    const struct object *object = node.size == 0 ? NULL : view_get(set->input->view, &key);
+    struct object_key key = {.resource = bytes_of_string("nodes"), .name = name};
+
+    return name.size == 0 ? NULL : view_get(set->input->view, &key);
+}
+
+/* Return the zone label of a node, which may be NULL, or empty. */
+static struct bytes zone_of(const struct object *object)
+{
     struct bytes zone = bytes_of(NULL, 0);
 
     return object != NULL && object_peek_label(object, bytes_of_string(ENDPOINT_SET_ZONE), &zone)
@@ -124,10 +129,16 @@ static enum err consider(struct endpoint_set *set, const struct object *object)
     bool publishes_unready = GET_BOOL(&set->service, Service.spec.publishNotReadyAddresses);
     struct endpoint_pod pod;
     struct endpoint *items;
+    const struct object *node;
     uint32_t group;
 
     endpoint_pod_read(object, &pod);
     if (pod.is_finished || pod.addresses[0].size + pod.addresses[1].size == 0) {
+        return ERR_OK;
+    }
+    /* Nobody updates the readiness of a pod whose Node is gone. */
+    node = find_node(set, pod.node);
+    if (node == NULL && pod.node.size > 0 && !publishes_unready) {
         return ERR_OK;
     }
     TRY(choose_group(set, object, &group));
@@ -138,7 +149,7 @@ static enum err consider(struct endpoint_set *set, const struct object *object)
     }
     set->items = items;
     set->items[set->count++] = (struct endpoint){.pod = pod,
-        .zone = zone_of(set, pod.node),
+        .zone = zone_of(node),
         .group = group,
         .is_ready = publishes_unready || (pod.is_ready && !pod.is_terminating)};
     return ERR_OK;

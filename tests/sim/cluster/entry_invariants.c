@@ -3,11 +3,13 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/ip.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "base/uuid.h"
 #include "sim/cluster/cluster_queries.h"
 #include "sim/cluster/rollback_sim.h"
+#include "state/object_peek.h"
 #include "state/view_owner.h"
 
 /* -- Pod uniqueness ---------------------------------------------------------------------------- */
@@ -216,6 +218,82 @@ static void check_sized(struct cluster_queries *look, const struct change *chang
     }
 }
 
+/* -- Addresses --------------------------------------------------------------------------------- */
+
+/* A node gets no range that another node has, or in which another node's pod has an address. */
+static void check_range(
+    struct cluster_queries *look, const struct change *change, struct bytes name)
+{
+    struct bytes text = object_peek_text(change->after, "spec", "podCIDR");
+    struct ip_network range;
+    struct view_list list;
+    struct object *other;
+
+    if (!ip_network_read(text, &range) ||
+        (change->before != NULL && object_peek_has(change->before, "spec", "podCIDR"))) {
+        return;
+    }
+    kube_sim_list(look, "nodes", &list);
+    while ((other = view_list_next(&list)) != NULL) {
+        if (!bytes_are_equal(object_key_encoded(other), change_key(change)) &&
+            bytes_are_equal(object_peek_text(other, "spec", "podCIDR"), text)) {
+            kube_sim_report(look, "two nodes have the range %.*s", TEXT_OF(text));
+        }
+    }
+    kube_sim_list(look, "pods", &list);
+    while ((other = view_list_next(&list)) != NULL) {
+        struct bytes address = object_peek_text(other, "status", "podIP");
+        struct bytes node = object_peek_text(other, "spec", "nodeName");
+        struct bytes phase = object_peek_text(other, "status", "phase");
+        struct ip ip;
+
+        if (!text_is(phase, "Succeeded") && !text_is(phase, "Failed") &&
+            !bytes_are_equal(node, name) && ip_read(address, &ip) &&
+            ip_network_contains(&range, &ip)) {
+            kube_sim_report(look, "%.*s gets the range %.*s while a pod of %.*s has %.*s",
+                TEXT_OF(name), TEXT_OF(text), TEXT_OF(node), TEXT_OF(address));
+        }
+    }
+}
+
+/* Whether two Services have the same ClusterIP or NodePort. */
+static bool share_address(const struct doc *one, const struct doc *other)
+{
+    const struct doc *ports = tree_at(one, "ports"), *others = tree_at(other, "ports");
+    struct bytes address = tree_text(one, "clusterIP");
+    struct ip ip;
+    bool is_shared =
+        ip_read(address, &ip) && bytes_are_equal(address, tree_text(other, "clusterIP"));
+
+    for (uint32_t i = 0; i < tree_count(ports); i++) {
+        int64_t port = tree_int(&ports->elements[i], "nodePort");
+
+        for (uint32_t k = 0; port != 0 && k < tree_count(others); k++) {
+            is_shared = is_shared || port == tree_int(&others->elements[k], "nodePort");
+        }
+    }
+    return is_shared;
+}
+
+static void check_service(
+    struct cluster_queries *look, const struct change *change, struct bytes name)
+{
+    struct doc service = kube_sim_read(look, change->after);
+    struct view_list list;
+    struct object *object;
+
+    kube_sim_list(look, "services", &list);
+    while ((object = view_list_next(&list)) != NULL) {
+        struct doc other = kube_sim_read(look, object);
+
+        if (!bytes_are_equal(object_key_encoded(object), change_key(change)) &&
+            share_address(tree_at(&service, "spec"), tree_at(&other, "spec"))) {
+            kube_sim_report(look, "the Services %.*s and %.*s share a ClusterIP or NodePort",
+                TEXT_OF(name), TEXT_OF(tree_text(tree_at(&other, "metadata"), "name")));
+        }
+    }
+}
+
 /* -- An entry ---------------------------------------------------------------------------------- */
 
 void kube_sim_check(
@@ -252,6 +330,10 @@ void kube_sim_check(
             check_new_job(&look, change->after);
         } else if (text_is(key.resource, "replicasets")) {
             check_sized(&look, change);
+        } else if (text_is(key.resource, "nodes")) {
+            check_range(&look, change, key.name);
+        } else if (text_is(key.resource, "services")) {
+            check_service(&look, change, key.name);
         }
     }
     cluster_queries_deinit(&look);

@@ -388,6 +388,18 @@ static void act_on_some(struct kube_sim *kube, const struct view *view, const ch
     cluster_queries_deinit(&look);
 }
 
+/* A Node that replaces a deleted one asks for a pod range. It has no agent, and gets no pods. */
+#define SPARE_NODE "spare"
+
+static void remove_spare_node(struct kube_sim *kube, const struct view *view)
+{
+    const struct object_key key = object_key_of("", "nodes", "", SPARE_NODE);
+
+    if (view_get(view, &key) != NULL) {
+        ask(kube, "DELETE", API_CLIENT_JSON, "/api/v1/nodes/" SPARE_NODE, "{}");
+    }
+}
+
 static void act_on_node(struct kube_sim *kube)
 {
     char target[TARGET_MAX];
@@ -396,6 +408,9 @@ static void act_on_node(struct kube_sim *kube)
         kube->nodes[kube_sim_random(kube, kube->options.nodes_count)].name);
     if (below(kube, 6) == 0) {
         ask(kube, "DELETE", API_CLIENT_JSON, target, "{}");
+        ask(kube, "POST", API_CLIENT_JSON, "/api/v1/nodes",
+            "{\"metadata\":{\"name\":\"" SPARE_NODE "\"},\"spec\":{\"taints\":[{\"key\":\"spare\","
+            "\"effect\":\"NoSchedule\"}]}}");
     } else {
         EDIT("{\"spec\":{\"unschedulable\":%s}}", below(kube, 2) == 0 ? "true" : "null");
     }
@@ -514,5 +529,6 @@ void simulated_user_settle(struct kube_sim *kube)
             "paused", false);
         settle_all(kube, view, "nodes", "/api/v1/nodes", "unschedulable", false);
         widen_quotas(kube, view);
+        remove_spare_node(kube, view);
     }
 }

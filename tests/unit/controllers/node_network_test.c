@@ -59,7 +59,7 @@ static void nodes_get_networks_in_the_order_of_their_coming(void **cmocka_state)
     crew_rig_drop(&rig, "nodes", "zeta");
     put_node("beta");
     crew_rig_settle(&rig);
-    assert_string_equal(network("beta"), "10.244.0.0/24");
+    assert_string_equal(network("beta"), "10.244.2.0/24");
     assert_string_equal(network("alpha"), "10.244.1.0/24");
 }
 
@@ -139,7 +139,7 @@ static void two_leaders_never_give_one_network_twice(void **cmocka_state)
     assert_int_equal(crew_rig_commit(&rig), ERR_CONFLICT);
     crew_rig_settle(&rig);
     assert_string_equal(network("second"), "10.244.1.0/24");
-    assert_string_equal(network("third"), "10.244.0.0/24");
+    assert_string_equal(network("third"), "10.244.2.0/24");
 }
 
 static void when_all_are_given_the_node_says_so(void **cmocka_state)
@@ -166,6 +166,96 @@ static void when_all_are_given_the_node_says_so(void **cmocka_state)
     assert_string_equal(network("n256"), "10.244.7.0/24");
 }
 
+static void put_pod(const char *node, const char *address, const char *phase)
+{
+    char yaml[256];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: v1, kind: Pod, metadata: {name: on-%s}, spec: {nodeName: %s, containers: "
+        "[{name: c, image: i}]}, status: {phase: %s, podIP: %s}}",
+        node, node, phase, address);
+    crew_rig_put(&rig, yaml);
+}
+
+static const char *join(const char *name)
+{
+    put_node(name);
+    crew_rig_settle(&rig);
+    return network(name);
+}
+
+/* The node "spot" had the second of two ranges. It is gone, and its pod is still there. */
+static void lose_node(void)
+{
+    crew_rig_put(&rig, "{apiVersion: reckon.dev/v1, kind: ClusterConfig, metadata: {name: "
+                       "cluster}, spec: {clusterCIDR: 10.244.0.0/23}}");
+    join("base");
+    assert_string_equal(join("spot"), "10.244.1.0/24");
+    put_pod("spot", "10.244.1.2", "Running");
+    crew_rig_settle(&rig);
+    crew_rig_drop(&rig, "nodes", "spot");
+}
+
+static void the_rotation_passes_the_range_of_the_newest_deleted_node(void **cmocka_state)
+{
+    (void)cmocka_state;
+    join("base");
+    assert_string_equal(join("first"), "10.244.1.0/24");
+    crew_rig_drop(&rig, "nodes", "first");
+    assert_string_equal(join("second"), "10.244.2.0/24");
+    crew_mail_begin(&rig.mail);
+    assert_string_equal(join("third"), "10.244.3.0/24");
+}
+
+static void a_node_waits_until_the_pods_of_a_deleted_node_are_gone(void **cmocka_state)
+{
+    struct doc event;
+
+    (void)cmocka_state;
+    lose_node();
+    assert_string_equal(join("next"), "");
+    event = crew_rig_nth(&rig, "events", 0);
+    assert_string_equal(crew_rig_text(&rig, &event, "message"),
+        "Node next status is now: CIDRNotAvailable: waiting for 10.244.1.0/24, in which pods of "
+        "node spot still have addresses");
+    crew_mail_begin(&rig.mail);
+    crew_rig_settle(&rig);
+    assert_string_equal(network("next"), "");
+    crew_rig_drop(&rig, "pods", "on-spot");
+    crew_rig_settle(&rig);
+    assert_string_equal(network("next"), "10.244.1.0/24");
+}
+
+static void a_finished_pod_holds_no_range(void **cmocka_state)
+{
+    (void)cmocka_state;
+    lose_node();
+    assert_string_equal(join("next"), "");
+    put_pod("spot", "10.244.1.2", "Failed");
+    crew_rig_settle(&rig);
+    assert_string_equal(network("next"), "10.244.1.0/24");
+}
+
+static void a_node_that_registers_again_gets_the_range_of_its_pods(void **cmocka_state)
+{
+    (void)cmocka_state;
+    lose_node();
+    put_node("next");
+    assert_string_equal(join("spot"), "10.244.1.0/24");
+    assert_string_equal(network("next"), "");
+}
+
+static void a_node_gets_no_range_back_that_others_use(void **cmocka_state)
+{
+    (void)cmocka_state;
+    lose_node();
+    put_pod("base", "10.244.1.3", "Running");
+    assert_string_equal(join("spot"), "");
+    put_pod("base", "10.244.0.3", "Running");
+    crew_rig_settle(&rig);
+    assert_string_equal(network("spot"), "10.244.1.0/24");
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -177,6 +267,11 @@ int main(void)
         TEST(nodes_get_no_range_if_that_is_disabled),
         TEST(two_leaders_never_give_one_network_twice),
         TEST(when_all_are_given_the_node_says_so),
+        TEST(the_rotation_passes_the_range_of_the_newest_deleted_node),
+        TEST(a_node_waits_until_the_pods_of_a_deleted_node_are_gone),
+        TEST(a_finished_pod_holds_no_range),
+        TEST(a_node_that_registers_again_gets_the_range_of_its_pods),
+        TEST(a_node_gets_no_range_back_that_others_use),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

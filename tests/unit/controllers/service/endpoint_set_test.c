@@ -103,7 +103,7 @@ TEST_WITH(an_endpoint_has_the_zone_of_its_node, setup, teardown)
     crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: one, labels: "
                        "{topology.kubernetes.io/zone: east}}}");
     crew_rig_put(&rig, POD("a", HTTP("1"), ", nodeName: one", "podIP: 10.0.0.1"));
-    crew_rig_put(&rig, POD("b", HTTP("1"), ", nodeName: gone", "podIP: 10.0.0.2"));
+    crew_rig_put(&rig, POD("b", HTTP("1"), "", "podIP: 10.0.0.2"));
     set = read_set();
     assert_true(text_is(set.items[0].zone, "east"));
     assert_int_equal(set.items[1].zone.size, 0);

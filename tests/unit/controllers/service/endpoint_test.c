@@ -6,6 +6,8 @@
 #include "support/crew_rig.h"
 #include "unit/unit.h"
 
+#define NODE "{apiVersion: v1, kind: Node, metadata: {name: one}}"
+
 static const struct reactor *const reactors[] = {&endpoint_reactor};
 
 static void put_service(struct crew_rig *rig, const char *more)
@@ -17,6 +19,7 @@ static void put_service(struct crew_rig *rig, const char *more)
         "{app: web}, clusterIP: 10.96.0.9, ipFamilies: [IPv4], ports: [{port: 80%s}",
         more);
     crew_rig_put(rig, yaml);
+    crew_rig_put(rig, NODE);
 }
 
 struct pod {
@@ -173,6 +176,30 @@ TEST(unready_addresses_are_published_if_the_service_asks)
     crew_rig_settle(&rig);
     slice = crew_rig_nth(&rig, "endpointslices", 0);
     assert_string_equal(crew_rig_text(&rig, endpoint(&slice, 0), "zone"), "far");
+    crew_rig_deinit(&rig);
+}
+
+TEST(a_pod_has_no_endpoint_while_its_node_is_gone)
+{
+    struct crew_rig rig;
+    struct doc endpoints;
+
+    crew_rig_lead(&rig, reactors, 1);
+    put_service(&rig, "}]}");
+    put_pod(&rig, 1, (struct pod){"True"});
+    crew_rig_settle(&rig);
+    crew_rig_drop(&rig, "nodes", "one");
+    crew_rig_settle(&rig);
+    assert_int_equal(count_all(&rig), 0);
+    endpoints = crew_rig_get(&rig, "endpoints", "web");
+    assert_int_equal(tree_count(tree_at(&endpoints, "subsets")), 0);
+    crew_rig_put(&rig, NODE);
+    crew_rig_settle(&rig);
+    assert_int_equal(count_all(&rig), 1);
+    put_service(&rig, "}], publishNotReadyAddresses: true}");
+    crew_rig_drop(&rig, "nodes", "one");
+    crew_rig_settle(&rig);
+    assert_int_equal(count_all(&rig), 1);
     crew_rig_deinit(&rig);
 }
 
