@@ -11,6 +11,8 @@ static void publish(struct agent *agent)
 {
     char failed[CHILD_HEALTH_TEXT_SIZE];
 
+    agent->children.slow_pulls = agent->options.runtime->slow_pulls;
+    agent->children.waiting_pulls = agent->options.runtime->waiting_pulls;
     child_health_write(&agent->children, env_now_ms(agent->options.env), failed);
     node_set_children(agent->node, child_skipped_steps(), failed);
 }

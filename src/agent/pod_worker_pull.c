@@ -40,6 +40,15 @@ static void on_pull_begun(void *data)
     }
 }
 
+static void on_pull_delayed(void *data, bool is_waiting, const char *message)
+{
+    const struct pod_call *call = data;
+
+    if (call->worker != NULL) {
+        pod_worker_tell(call->worker, true, is_waiting ? "PullWaiting" : "PullSlow", message);
+    }
+}
+
 static void pull(struct pod_call *call)
 {
     static const enum runtime_pull pulls[] = {[POD_PULL_ALWAYS] = RUNTIME_PULL_ALWAYS,
@@ -52,6 +61,7 @@ static void pull(struct pod_call *call)
         .credentials = call->keyring.credentials,
         .credentials_count = call->keyring.count,
         .on_pull_begun = on_pull_begun,
+        .on_pull_delayed = on_pull_delayed,
         .stop = &call->stop,
         .budget = &runtime->budget,
         .is_critical = eviction_rank_may_use_reserve(&call->copy->spec)};

@@ -6,7 +6,8 @@
 /* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA, 0.5.0
  * FIELDS_AUDIT, 0.6.0 FIELDS_REPAIR, 0.7.0 FIELDS_HEALTH. */
 enum {
-    FIELDS = 41,
+    FIELDS = 42,
+    FIELDS_HISTORY = 41,
     FIELDS_CONTROLLERS = 36,
     FIELDS_HEALTH = 33,
     FIELDS_REPAIR = 30,
@@ -142,6 +143,7 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     pack_write_uint(&writer, record->history.retention_ms);
     pack_write_uint(&writer, record->history.retention_bytes);
     pack_write_bool(&writer, record->history.is_cut_by_size);
+    pack_write_bool(&writer, record->has_reserve);
     return pack_writer_result(&writer);
 }
 
@@ -286,13 +288,17 @@ static uint32_t read_additions(
         known = FIELDS_CONTROLLERS;
         read_controllers(reader, &record->controllers);
     }
-    if (count >= FIELDS) {
-        known = FIELDS;
+    if (count >= FIELDS_HISTORY) {
+        known = FIELDS_HISTORY;
         record->history.oldest_revision = read_number(reader);
         record->history.oldest_ms = read_number(reader);
         record->history.retention_ms = read_number(reader);
         record->history.retention_bytes = read_number(reader);
         record->history.is_cut_by_size = pack_read_bool(reader);
+    }
+    if (count >= FIELDS) {
+        known = FIELDS;
+        record->has_reserve = pack_read_bool(reader);
     }
     return known;
 }

@@ -74,7 +74,8 @@ struct status_record {
     uint64_t archive_used;
     uint64_t journal_size;
     uint64_t journal_used;
-    bool is_full; /* The disk is full. */
+    bool is_full;     /* The disk is full. */
+    bool has_reserve; /* There is room for deletions, even then. False before version 0.10.0. */
     struct status_witness witness;
     struct status_backup backup;
     struct status_audit audit;

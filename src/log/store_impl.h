@@ -92,6 +92,7 @@ struct store_reserve {
     uint64_t end;           /* Archive worker: the offset up to which space is allocated. */
     uint64_t found_missing; /* Result. */
     enum err result;
+    enum store_reserve_state { RESERVE_COMPLETE, RESERVE_IN_USE, RESERVE_EMPTY } logged;
 };
 
 struct store {

@@ -10,6 +10,7 @@ import contextlib
 import itertools
 import json
 import os
+import pathlib
 import subprocess
 import sys
 import tempfile
@@ -149,8 +150,53 @@ def check_lower_retention():
         expect_all(group, 1, names)
 
 
+def doctor(group):
+    return group.run(1, "doctor", check=False).stdout
+
+
+def log_has(group, text):
+    return text in pathlib.Path(group.folder, "1.log").read_text("utf-8")
+
+
+def check_inodes():
+    with cluster(1) as group:
+        expect("free inodes" not in doctor(group), "doctor reports no shortage of inodes")
+        disk = os.path.dirname(group.data(1))
+        status = os.statvfs(disk)
+        subprocess.run(["mount", "-o", "remount,nr_inodes=%d" % (status.f_files - status.f_ffree),
+                        disk], check=True)
+        lines = [line for line in doctor(group).splitlines() if "0 free inodes" in line]
+        expect(len(lines) == 1 and lines[0].endswith("run: df -i"), "doctor advises df -i")
+
+
+def check_start_without_reserve():
+    """As after an upgrade from 0.9.0 on a full disk, the server has no spare journal file."""
+    with cluster(1) as group:
+        expect(group.create(1, "kept")[0] == 201, "a ConfigMap is created")
+        group.kill(1)
+        data = pathlib.Path(group.data(1))
+        for path in sorted(data.glob("journal-??"))[1:]:
+            path.unlink()
+        os.truncate(data / "archive", (data / "archive").stat().st_size)
+        fill(group, 1)
+        group.start(1)
+        wait_for("the log says so", lambda: log_has(group, "has no reserve"))
+        expect(not log_has(group, "using its reserve"), "the log claims no reserve")
+        expect(group.ask(1, "DELETE", CONFIG_MAPS + "kept")[0] == 507, "a deletion is refused")
+        expect("free space by hand" in doctor(group), "doctor gives the remedy")
+        expect_recovery(group, [1])
+        wait_for("the reserve is allocated", lambda: log_has(group, "reserve is restored"))
+        fill(group, 1)
+        write_until(group, 1, "writes are refused", lambda code: code == 507)
+        wait_for("the log names the reserve", lambda: log_has(group, "using its reserve"))
+        expect("keeps its reserve" in doctor(group), "doctor names the reserve")
+        expect(group.ask(1, "DELETE", CONFIG_MAPS + "kept")[0] == 200, "a deletion is accepted")
+
+
 if __name__ == "__main__":
     enter()
+    check_inodes()
+    check_start_without_reserve()
     check_lower_retention()
     check_all(1)
     check_all(3)

@@ -14,5 +14,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
             CHECK(memmem(base, size, name, strlen(name)) != NULL);
         }
     }
+    if (child_health_read_count(bytes_of(base, size), CHILD_HEALTH_SLOW_PULLS) > 0) {
+        CHECK(size > strlen(CHILD_HEALTH_SLOW_PULLS "="));
+    }
     return 0;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/confinement/child_health.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/text.h"
@@ -49,6 +50,16 @@ void child_health_note_alive(struct child_health *health, const char *name)
     }
 }
 
+static void append_count(char text[CHILD_HEALTH_TEXT_SIZE], const char *name, uint32_t count)
+{
+    const size_t size = strlen(text);
+
+    if (count > 0) {
+        (void)snprintf(text + size, CHILD_HEALTH_TEXT_SIZE - size, "%s%s=%" PRIu32,
+            size > 0 ? "," : "", name, count);
+    }
+}
+
 void child_health_write(
     const struct child_health *health, uint64_t now_ms, char out_text[CHILD_HEALTH_TEXT_SIZE])
 {
@@ -63,6 +74,8 @@ void child_health_write(
                 size > 0 ? "," : "", names[i], health->kinds[i].is_down ? "down" : "replaced");
         }
     }
+    append_count(out_text, CHILD_HEALTH_SLOW_PULLS, health->slow_pulls);
+    append_count(out_text, CHILD_HEALTH_WAITING_PULLS, health->waiting_pulls);
 }
 
 enum child_state child_health_read(struct bytes text, size_t kind)
@@ -75,4 +88,17 @@ enum child_state child_health_read(struct bytes text, size_t kind)
         }
     }
     return CHILD_WORKING;
+}
+
+uint32_t child_health_read_count(struct bytes text, const char *name)
+{
+    struct bytes item, key;
+    uint64_t count;
+
+    while (text_next(&text, ',', &item)) {
+        if (text_next(&item, '=', &key) && text_is(key, name)) {
+            return text_read_uint(item, &count) && count <= UINT32_MAX ? (uint32_t)count : 0;
+        }
+    }
+    return 0;
 }

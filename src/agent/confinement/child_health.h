@@ -2,6 +2,7 @@
 /*
  * The recent failures of each kind of the agent's children, as the Node's annotation
  * CHILD_HEALTH_ANNOTATION lists them: "reckon-dns=down,reckon-pull=replaced".
+ * While pulls are delayed, it also counts them: "slow-pulls=2,waiting-pulls=1".
  *
  * Owner    the caller's storage, zeroed at first.
  * Thread   any: pure functions. The caller supplies the time.
@@ -12,6 +13,8 @@
 #include "base/bytes.h"
 
 #define CHILD_HEALTH_ANNOTATION "reckon.dev/failed-children"
+#define CHILD_HEALTH_SLOW_PULLS "slow-pulls"
+#define CHILD_HEALTH_WAITING_PULLS "waiting-pulls"
 #define CHILD_HEALTH_RECENT_MS 600000
 #define CHILD_HEALTH_TEXT_SIZE 256
 #define CHILD_HEALTH_KINDS 7
@@ -27,6 +30,7 @@ struct child_health {
         bool has_failed, is_down;
         uint64_t failed_ms;
     } kinds[CHILD_HEALTH_KINDS];
+    uint32_t slow_pulls, waiting_pulls;
 };
 
 /* The process name of a kind. */
@@ -44,5 +48,8 @@ void child_health_write(
 
 /* The state of `kind` in that value. An unknown word counts as CHILD_DOWN. */
 enum child_state child_health_read(struct bytes text, size_t kind);
+
+/* The count with this name in that value; 0 if it is missing or invalid. */
+uint32_t child_health_read_count(struct bytes text, const char *name);
 
 #endif

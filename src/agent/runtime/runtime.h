@@ -51,6 +51,7 @@ struct runtime_image_request {
     /* RUNTIME_PULL_MISSING: it is missing, and its pull begins; `data` is that of the outcome,
      * which follows. NULL: nobody wants to know. */
     void (*on_pull_begun)(void *data);
+    void (*on_pull_delayed)(void *data, bool is_waiting, const char *message); /* May be NULL. */
     /* Both may be NULL, and must live until the outcome. A `stop` other than 0 cancels the pull. */
     const struct beacon *stop;
     struct disk_budget *budget;
@@ -293,6 +294,7 @@ struct runtime {
     void (*on_health_changed)(void *data, const char *fault); /* "": healthy. May be NULL. */
     void *data;
     struct disk_budget budget;
+    uint32_t slow_pulls, waiting_pulls; /* Those that on_pull_delayed() reports. */
 };
 
 #endif

@@ -203,25 +203,9 @@ static void answer_image(struct call *call, const struct error *error)
         call->pulled.was_pulled, call->pulled.size);
 }
 
-/* A pull takes the first worker that is free, so that it does not wait for a slow one. */
-static void start_pulls(struct oci *oci)
-{
-    for (size_t i = 0; i < RUNTIME_OCI_PULL_WORKERS; i++) {
-        if (!oci->is_pulling[i] && !list_is_empty(&oci->waiting_pulls)) {
-            struct call *call = LIST_ITEM(list_pop_front(&oci->waiting_pulls), struct call, link);
-
-            list_init(&call->link);
-            call->worker = i;
-            oci->is_pulling[i] = true;
-            env_worker_submit(oci->pulls[i], &call->job);
-        }
-    }
-}
-
 static void answer_pull(struct call *call, const struct error *error)
 {
-    call->oci->is_pulling[call->worker] = false;
-    start_pulls(call->oci);
+    runtime_oci_end_pull(call);
     answer_image(call, error);
 }
 
@@ -232,8 +216,7 @@ static void begin_pull(struct oci *oci, const struct runtime_image_request *requ
 
     call->on_image = on_image;
     runtime_oci_refuse(call, runtime_copy_image_request(&call->arena, request, &call->image));
-    list_push_back(&oci->waiting_pulls, &call->link);
-    start_pulls(oci);
+    runtime_oci_queue_pull(call);
 }
 
 static void run_look(struct call *call)
@@ -609,9 +592,10 @@ static void oci_destroy(struct runtime *runtime)
     struct oci *oci = oci_of(runtime);
 
     oci->is_closing = true;
-    while (!list_is_empty(&oci->waiting_pulls)) {
-        call_destroy(LIST_ITEM(list_pop_front(&oci->waiting_pulls), struct call, link));
+    while (!list_is_empty(&oci->pull_queue.waiting)) {
+        call_destroy(LIST_ITEM(list_pop_front(&oci->pull_queue.waiting), struct call, queued.link));
     }
+    env_timer_destroy(&oci->pull_timer);
     env_timer_destroy(&oci->health_timer);
     if (oci->engine != NULL) {
         engine_cancel(oci->engine);
@@ -621,7 +605,7 @@ static void oci_destroy(struct runtime *runtime)
     }
     env_worker_destroy(&oci->images);
     env_worker_destroy(&oci->stats_collector);
-    for (size_t i = 0; i < RUNTIME_OCI_PULL_WORKERS; i++) {
+    for (size_t i = 0; i < PULL_QUEUE_SLOTS; i++) {
         env_worker_destroy(&oci->pulls[i]);
     }
     if (oci->watch != NULL) {
@@ -698,7 +682,7 @@ static enum err create_workers(struct oci *oci)
     for (size_t i = 0; i < RUNTIME_OCI_POD_WORKERS && err == ERR_OK; i++) {
         err = env_worker_create(oci->env, "pods", &oci->pods[i]);
     }
-    for (size_t i = 0; i < RUNTIME_OCI_PULL_WORKERS && err == ERR_OK; i++) {
+    for (size_t i = 0; i < PULL_QUEUE_SLOTS && err == ERR_OK; i++) {
         err = env_worker_create(oci->env, "pulls", &oci->pulls[i]);
     }
     for (size_t i = 0; i < RUNTIME_OCI_EXEC_WORKERS && err == ERR_OK; i++) {
@@ -726,6 +710,9 @@ static enum err set_up(struct oci *oci, const struct engine_options *options, st
     if (err == ERR_OK) {
         err = env_timer_create(oci->env, on_check_due, oci, &oci->health_timer);
     }
+    if (err == ERR_OK) {
+        err = env_timer_create(oci->env, runtime_oci_on_pull_timer, oci, &oci->pull_timer);
+    }
     return err == ERR_OK ? ERR_OK : error_set(error, err, "container runtime: %s", err_text(err));
 }
 
@@ -744,7 +731,7 @@ enum err runtime_oci_create(struct env *env, const struct engine_options *option
     oci->watch_job.run = runtime_oci_run_watch;
     oci->watch_job.on_done = runtime_oci_on_watched;
     list_init(&oci->execs);
-    list_init(&oci->waiting_pulls);
+    list_init(&oci->pull_queue.waiting);
     list_init(&oci->pod_calls);
     list_init(&oci->exec_starts);
     env_random(env, seed, sizeof seed);

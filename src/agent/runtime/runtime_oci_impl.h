@@ -7,13 +7,13 @@
 #ifndef AGENT_RUNTIME_RUNTIME_OCI_IMPL_H
 #define AGENT_RUNTIME_RUNTIME_OCI_IMPL_H
 
+#include "agent/runtime/pulls/pull_queue.h"
 #include "agent/runtime/runtime_oci.h"
 #include "agent/runtime/watch_linux.h"
 #include "base/map.h"
 
 enum {
     RUNTIME_OCI_POD_WORKERS = 16,
-    RUNTIME_OCI_PULL_WORKERS = 2,
     RUNTIME_OCI_EXEC_WORKERS = 2,
     RUNTIME_OCI_START_WORKERS = 32,
     RUNTIME_OCI_START_WORKERS_PER_CONTAINER = 2,
@@ -43,9 +43,9 @@ struct oci {
     struct engine *engine;
     struct env_worker *pods[RUNTIME_OCI_POD_WORKERS];
     struct env_worker *images; /* Looks for those that are there, while others are pulled. */
-    struct env_worker *pulls[RUNTIME_OCI_PULL_WORKERS];
-    bool is_pulling[RUNTIME_OCI_PULL_WORKERS];
-    struct list waiting_pulls;
+    struct env_worker *pulls[PULL_QUEUE_SLOTS];
+    struct pull_queue pull_queue;
+    struct env_timer *pull_timer; /* Runs while there are pulls. */
     struct env_worker *execs_workers[RUNTIME_OCI_EXEC_WORKERS];
     struct env_worker *start_workers[RUNTIME_OCI_START_WORKERS]; /* Created on first use. */
     struct list exec_starts; /* Calls that wait or run on `start_workers`. */
@@ -100,6 +100,7 @@ struct call {
     };
     struct engine_status status;
     struct pull_outcome pulled;
+    struct queued_pull queued;
     struct engine_exec started;
     struct exec_box *exec_box;
     union {
@@ -143,6 +144,11 @@ void runtime_oci_set_known(struct box *box, const struct engine_status *status);
 void runtime_oci_watch(struct oci *oci);
 void runtime_oci_run_watch(struct env_job *job);
 void runtime_oci_on_watched(struct env_job *job);
+
+/* Run the call once `pull_queue` admits it. Its answer must call runtime_oci_end_pull(). */
+void runtime_oci_queue_pull(struct call *call);
+void runtime_oci_end_pull(struct call *call);
+void runtime_oci_on_pull_timer(void *data);
 
 /* runtime_ops.exec */
 void runtime_oci_exec(struct runtime *runtime, const struct runtime_exec *exec,

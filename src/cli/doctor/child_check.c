@@ -21,6 +21,21 @@ static bool reports_children(struct bytes version)
            (!text_is(major, RUNTIME_PREFIX "0") || number >= FIRST_MINOR);
 }
 
+static void add_pulls(struct child_check_pulls *pulls, struct bytes name, struct bytes annotation)
+{
+    const uint32_t slow = child_health_read_count(annotation, CHILD_HEALTH_SLOW_PULLS);
+    const uint32_t waiting = child_health_read_count(annotation, CHILD_HEALTH_WAITING_PULLS);
+
+    if (slow == 0 && waiting == 0) {
+        return;
+    }
+    if (pulls->count++ == 0 || waiting > pulls->waiting) {
+        pulls->slow = slow;
+        pulls->waiting = waiting;
+        (void)snprintf(pulls->node, sizeof pulls->node, "%.*s", TEXT_OF(name));
+    }
+}
+
 void child_check_add(struct child_check *check, struct bytes name, const struct doc *node)
 {
     const struct bytes version = GET_TEXT(node, Node.status.nodeInfo.containerRuntimeVersion);
@@ -37,6 +52,7 @@ void child_check_add(struct child_check *check, struct bytes name, const struct 
         return;
     }
     check->known++;
+    add_pulls(&check->pulls, name, failed);
     for (size_t i = 0; i < CHILD_HEALTH_KINDS; i++) {
         const enum child_state state = child_health_read(failed, i);
         struct child_check_kind *kind = &check->kinds[i];
@@ -67,6 +83,22 @@ static struct doctor_finding describe_failure(const struct child_check_kind *kin
     return finding;
 }
 
+static struct doctor_finding describe_pulls(const struct child_check_pulls *pulls)
+{
+    struct doctor_finding finding = {.name = "children",
+        .state = DOCTOR_WARNING,
+        .next = "kubectl get events -A | grep -E 'PullSlow|PullWaiting'"};
+    char others[48] = "";
+
+    if (pulls->count > 1) {
+        (void)snprintf(others, sizeof others, " (pulls are delayed on %u nodes)", pulls->count);
+    }
+    (void)snprintf(finding.text, sizeof finding.text,
+        "image pulls on %s have taken over a minute: %u running, %u waiting for others%s",
+        pulls->node, pulls->slow, pulls->waiting, others);
+    return finding;
+}
+
 static void append(struct doctor_finding *finding, const char *first, const char *second)
 {
     const size_t size = strlen(finding->text);
@@ -89,6 +121,11 @@ void child_check_report(const struct child_check *check, doctor_finding_fn on_fi
             append(&working, working.text[0] == '\0' ? "no failure in the last 10 minutes: " : ", ",
                 child_health_name(i));
         }
+    }
+    if (check->pulls.count > 0) {
+        const struct doctor_finding delay = describe_pulls(&check->pulls);
+
+        on_finding(data, &delay);
     }
     if (check->unknown > 0) {
         (void)snprintf(unknown, sizeof unknown,

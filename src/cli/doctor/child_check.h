@@ -20,12 +20,17 @@ struct child_check {
         enum child_state state; /* The worst, and a node that has it. */
         char node[256];
     } kinds[CHILD_HEALTH_KINDS];
+    struct child_check_pulls {
+        uint32_t count;         /* Nodes with delayed pulls. */
+        uint32_t slow, waiting; /* Of the one where most pulls wait. */
+        char node[256];
+    } pulls;
 };
 
 /* `name` is separate, because a stored object has it only in its key. Kubelets are left out. */
 void child_check_add(struct child_check *check, struct bytes name, const struct doc *node);
 
-/* One finding for each kind that has failed, and one for all others. */
+/* One finding for each kind that has failed, one for delayed pulls, and one for the rest. */
 void child_check_report(const struct child_check *check, doctor_finding_fn on_finding, void *data);
 
 #endif

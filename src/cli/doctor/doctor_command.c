@@ -138,11 +138,15 @@ static void check_store(const struct status_record *record, struct report *repor
     struct doctor_finding finding = {.name = "store", .text = "writes are accepted"};
 
     if (record->is_full) {
-        finding = (struct doctor_finding){.name = "store",
-            .state = DOCTOR_ERROR,
-            .text = "the disk is full: until space is freed, the server refuses new objects, and "
-                    "keeps its reserve for deletions and scaling down",
-            .next = "df -h"};
+        /* The server may be on another machine, so the cause is not known here. */
+        finding =
+            (struct doctor_finding){.name = "store", .state = DOCTOR_ERROR, .next = "df -h; df -i"};
+        snprintf(finding.text, sizeof finding.text, "the disk is full or out of inodes%s",
+            record->has_reserve
+                ? ": until space is freed, the server refuses new objects, and keeps its reserve "
+                  "for deletions and scaling down"
+                : ", and the server has no reserve: it cannot store even deletions until you free "
+                  "space by hand");
     } else if (record->replica.repair.is_damaged) {
         finding = (struct doctor_finding){.name = "store",
             .state = DOCTOR_ERROR,

@@ -26,6 +26,9 @@
 /* A new server needs 128 MiB for its write-ahead log, plus space for the growing archive. */
 enum { DISK_MIN_MIB = 256, DISK_RECOMMENDED_MIB = 2048 };
 
+/* For the files of a new server. */
+enum { INODES_MIN = 16 };
+
 /* Enough for 110 pods with two containers each, their exec probes, and other programs. */
 enum { INOTIFY_RECOMMENDED = 512 };
 
@@ -183,7 +186,15 @@ static void check_disk(const char *dir, struct doctor_finding *finding)
     free_mib = (unsigned long long)status.f_bavail * status.f_frsize >> 20;
     describe(finding, "%s has %llu MiB of free disk space (%u MiB recommended)", dir, free_mib,
         DISK_RECOMMENDED_MIB);
-    if (free_mib < DISK_RECOMMENDED_MIB) {
+    /* Btrfs counts no inodes, and XFS has none left whenever its blocks are used up. */
+    if (status.f_files > 0 && status.f_favail < INODES_MIN && free_mib > 0) {
+        finding->state = DOCTOR_ERROR;
+        describe(finding,
+            "%s has %llu free inodes, although %llu MiB of disk space are free; delete files that "
+            "are not needed",
+            dir, (unsigned long long)status.f_favail, free_mib);
+        advise(finding, "df -i");
+    } else if (free_mib < DISK_RECOMMENDED_MIB) {
         finding->state = free_mib < DISK_MIN_MIB ? DOCTOR_ERROR : DOCTOR_WARNING;
         describe(finding,
             "%s has %llu MiB of free disk space (%u MiB recommended); use --data DIR to choose "

@@ -69,6 +69,30 @@ static void run(struct env_job *job)
     }
 }
 
+static void log_state(struct store *store)
+{
+    enum store_reserve_state state = RESERVE_COMPLETE;
+
+    if (store->reserve.found_missing > 0) {
+        state = store_room(store, WRITE_CLEANUP) > 0 ? RESERVE_IN_USE : RESERVE_EMPTY;
+    }
+    if (state == store->reserve.logged) {
+        return;
+    }
+    store->reserve.logged = state;
+    if (state == RESERVE_IN_USE) {
+        trace(TRACE_WARNING, "store", "%s: the disk is full, and the server is using its reserve",
+            store->dir);
+    } else if (state == RESERVE_EMPTY) {
+        trace(TRACE_WARNING, "store",
+            "%s: the disk is full, and the server has no reserve: it cannot store even deletions "
+            "until you free space by hand",
+            store->dir);
+    } else {
+        trace(TRACE_INFO, "store", "%s/archive: the disk reserve is restored", store->dir);
+    }
+}
+
 static void on_done(struct env_job *job)
 {
     struct store *store = LIST_ITEM(job, struct store, reserve.job);
@@ -79,11 +103,10 @@ static void on_done(struct env_job *job)
         trace(TRACE_WARNING, "store", "%s/archive: cannot reserve disk space: %s", store->dir,
             err_text(reserve->result));
         env_file_close(&reserve->archive);
-    } else if (reserve->found_missing > 0 && reserve->missing == 0) {
-        trace(TRACE_WARNING, "store", "%s: the disk is full, and the server is using its reserve",
-            store->dir);
-    } else if (reserve->found_missing == 0 && reserve->missing > 0) {
-        trace(TRACE_INFO, "store", "%s/archive: the disk reserve is restored", store->dir);
+    } else if (reserve->found_missing == 0 || reserve->missing > 0) {
+        /* A shortage is logged at the second attempt. By then the journal has tried to create its
+         * files, and no longer counts on those that are missing. */
+        log_state(store);
     }
     reserve->missing = reserve->found_missing;
     if (reserve->missing > 0 && !store->is_closing) {

@@ -5,8 +5,8 @@ a firewall that stops their probes. After a shutdown, the data disk can be unmou
 
     hung_children_test.py RECKON [--long]
 
-Only --long waits for the deadline of a pull's children. The registry is a stand-in, because no
-real one answers slowly on request.
+Only --long waits for the deadline of a pull's children, and for pulls to count as slow. The
+registry is a stand-in, because no real one answers slowly on request.
 """
 
 import concurrent.futures
@@ -44,19 +44,21 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
     def do_GET(self):
-        """The repository "slow" sends its error a few bytes at a time; "stuck" sends nothing."""
+        """The repository "slow" sends its error a few bytes at a time, and "endless" does not
+        finish that; "stuck" sends nothing."""
         repository = self.path.split("/")[2]
         self.server.repositories.add(repository)
         if repository.startswith("stuck"):
             self.server.has_ended.wait()
             return
-        pieces = SLOW_S if repository == "slow" else 0
+        pieces = {"slow": SLOW_S, "endless": 1000}.get(repository, 0)
         self.send_response(404)
         self.send_header("Content-Length", str(pieces * 10))
         self.end_headers()
-        for _ in range(pieces):
-            self.server.has_ended.wait(1)
-            self.wfile.write(b" " * 10)
+        with contextlib.suppress(OSError):  # The pull was cancelled.
+            for _ in range(pieces):
+                self.server.has_ended.wait(1)
+                self.wfile.write(b" " * 10)
 
 
 @contextlib.contextmanager
@@ -133,6 +135,25 @@ def check_deadlines(host, server, image):
             expect(text in future.result().stdout, "%r is in %s" % (text, future.result()))
 
 
+def check_slow_pulls(host, server):
+    """Two replicas take both regular slots. Another image overtakes the third replica."""
+    run = "kubectl run %s --image " + REGISTRY + "/%s"
+    host.run("; ".join(run % (name, "endless") for name in ("first", "second")))
+    pids = wait_for("both pulls run", lambda: "endless" in server.repositories and len(
+        found := set(children(host, "reckon-pull"))) == 2 and found)
+    host.run(run % ("replica", "endless") + "; " + run % ("other", "other"))
+    wait_for("the other image is pulled", lambda: "other" in server.repositories)
+    await_event(host, "Warning *PullSlow *pod/first .*has not finished after")
+    await_event(host, "Warning *PullWaiting *pod/replica .*has waited for")
+    delay = "{ %s || true; } | grep '^warning  *children .*over a minute: %%s'" % DOCTOR
+    host.wait(delay % "2 running, 1 waiting")
+    host.run("kubectl delete pod replica")
+    host.wait(delay % "2 running, 0 waiting")
+    expect(pids <= set(children(host, "reckon-pull")), "the slow pulls continue")
+    host.run("kubectl delete pod first second other")
+    wait_for("doctor reports no delay", lambda: host.attempt(delay % "").returncode != 0)
+
+
 def check_doctor(host):
     for name in "reckon-dns", "reckon-pull":
         host.wait("{ %s || true; } | grep '^warning  *children  *%s on host1'" % (DOCTOR, name))
@@ -186,6 +207,7 @@ def main():
         host.run("mount --mkdir -t tmpfs disk {0}; reckon init --journal-size 16 --data {0}; "
                  "reckon image import {1} --data {0}/agent".format(DISK, image))
         if is_long:
+            check_slow_pulls(host, server)
             check_deadlines(host, server, image)
         else:
             signal_two_pulls(host, server, signal.SIGKILL)

@@ -48,6 +48,7 @@ static void fill(struct status_record *record)
     record->journal_size = 15;
     record->journal_used = 16;
     record->is_full = true;
+    record->has_reserve = true;
     record->history.oldest_revision = 20;
     record->history.oldest_ms = 21;
     record->history.retention_ms = 22;

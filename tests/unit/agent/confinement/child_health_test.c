@@ -22,7 +22,7 @@ TEST(a_child_is_down_until_another_answers_and_is_then_forgotten)
 
 TEST(all_kinds_fit_and_are_read_back)
 {
-    struct child_health health = {0};
+    struct child_health health = {.slow_pulls = 8, .waiting_pulls = UINT32_MAX};
     char text[CHILD_HEALTH_TEXT_SIZE];
 
     for (size_t i = 0; i < CHILD_HEALTH_KINDS; i++) {
@@ -34,5 +34,9 @@ TEST(all_kinds_fit_and_are_read_back)
     for (size_t i = 0; i < CHILD_HEALTH_KINDS; i++) {
         assert_int_equal(child_health_read(bytes_of_string(text), i), CHILD_REPLACED);
     }
+    assert_int_equal(child_health_read_count(bytes_of_string(text), "slow-pulls"), 8);
+    assert_int_equal(child_health_read_count(bytes_of_string(text), "waiting-pulls"), UINT32_MAX);
+    assert_int_equal(child_health_read_count(bytes_of_string("a=x"), "a"), 0);
+    assert_int_equal(child_health_read_count(bytes_of_string("a=4294967297"), "a"), 0);
     assert_int_equal(child_health_read(bytes_of_string("reckon-dns=new"), 0), CHILD_DOWN);
 }

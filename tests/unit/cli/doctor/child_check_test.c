@@ -54,3 +54,17 @@ TEST(each_kind_is_reported_with_its_worst_node)
         "no failure in the last 10 minutes: reckon-health, reckon-inflate, reckon-probes, "
         "reckon-resolver, reckon-unpack");
 }
+
+TEST(delayed_pulls_are_reported_with_the_node_where_most_wait)
+{
+    struct child_check check = {0};
+
+    add_and_report(&check, "a", "reckon://0.10.0", "True", "slow-pulls=1");
+    add_and_report(&check, "b", "reckon://0.10.0", "True", "slow-pulls=2,waiting-pulls=3");
+    add_and_report(&check, "c", "reckon://0.10.0", "True", "waiting-pulls=1");
+    assert_int_equal(count, 2);
+    assert_int_equal(findings[0].state, DOCTOR_WARNING);
+    assert_string_equal(findings[0].text,
+        "image pulls on b have taken over a minute: 2 running, 3 waiting for others "
+        "(pulls are delayed on 3 nodes)");
+}
