@@ -19,9 +19,12 @@ class Loser:
         self.record, self.original, self.cut_log, self.dice = record, original, cut_log, dice
 
     def choose_cut(self, place, last=None):
-        """The change after which the log is cut. The last of its place stays."""
+        """The change after which the log is cut. The last of its place stays.
+
+        Like retention, it stays before the Raft snapshot, which precedes the users' last change.
+        """
         record = self.record
-        bounds = (record.begin, last or record.end)
+        bounds = (record.begin, last or record.by_users()[-2]["who"]["revision"])
         if place != "anywhere":
             bounds = self.dice.choice(list(getattr(record, place).values()))
         changes = record.by_users(*bounds) if place != "anywhere" else record.select(*bounds)
