@@ -14,7 +14,7 @@ from tests.support.polling import wait_for
 
 NAMESPACE = "mirrored"
 MAPS = "/api/v1/namespaces/%s/configmaps" % NAMESPACE
-NO_SECRETS = "the Secrets of its source only since"
+NO_SECRETS = "may lack the Secrets of its source before"
 ONE_MAP = {"type": "configmaps", "namespace": NAMESPACE, "name": "a"}
 SCOPE = "type=configmaps&namespace=" + NAMESPACE
 
@@ -105,11 +105,18 @@ def compare_secrets(pair):
     require(NO_SECRETS in str(got["coverage"]), "a query warns", got)
     client.get("/at/%d/api/v1/secrets" % before)
     require(NO_SECRETS in str(client.warnings()), "a read warns", client.warnings())
-    for target, wanted in ({"type": "ns", "name": NAMESPACE}, 409), (ONE_MAP, 200):
+    for target in before, 2:  # Revision 2 precedes the first sync, so it has no object at all.
         code, got = client.send("POST", "/record/rollback", {
-            "to": before, "dryRun": True, "objects": [target]})
-        require(code == wanted and (code == 200 or NO_SECRETS in got["message"]),
-                "only a rollback that includes Secrets is refused", got)
+            "to": target, "dryRun": True,
+            "objects": [{"type": "ns", "name": name} for name in ("shop", NAMESPACE)]})
+        require(code == 200 and (target != 2 or "had not recorded it" in str(got)),
+                "the plan says why it keeps a named object", got)
+        same(sorted({one.get("namespace") or one["name"] for one in got["changes"]
+                     if one["action"] == "delete"}), [NAMESPACE] if target == 2 else [],
+             "only what is newer than the target is deleted")
+    listed = client.get("/record/history?type=secrets&namespace=shop&name=db&all=true")["items"][-1]
+    said = pair.mirror.run("revert", str(listed["who"]["revision"]), "--dry-run", code=1)
+    require("had not recorded it" in " ".join(said.split()), "a listing is not reverted", said)
 
 
 def compare_stopped(pair):

@@ -540,27 +540,18 @@ static void read_present(struct exchange *exchange)
     exchange_try(exchange, on_present);
 }
 
-/* A revision of a mirror is an exact state, even if the mirror was out of sync. But Secrets that it
- * did not record at all would be deleted as new ones. */
+/* A revision of a mirror is an exact state, even if the mirror was out of sync. The plan keeps what
+ * that state lacks (history/rollback/scope/rollback_mirror.h). */
 static bool check_coverage(struct exchange *exchange)
 {
     const struct core_read_past *read = exchange_past_result(exchange);
     const bool is_lost = read->coverage.restore.time_ms != 0;
     struct doc missing = {0};
 
-    for (const struct rollback_scope *scope = exchange->past.back.rollback->scopes; scope != NULL;
-         scope = scope->also) {
-        const struct doc own = exchange_past_missing(
+    for (const struct rollback_scope *scope = exchange->past.back.rollback->scopes;
+         scope != NULL && missing.count == 0; scope = scope->also) {
+        missing = exchange_past_missing(
             exchange, scope->kind == builtin_kind(KIND_NAMESPACE) ? NULL : scope->kind);
-
-        if (own.count > 0 && TEXT_IS(&own.elements[0], Omission.reason, "mirror") &&
-            !HAS(&own.elements[0], Omission.from)) {
-            return exchange_reject(exchange, 409, "Conflict",
-                "nothing was changed: only named objects of other kinds can be rolled back to that "
-                "point, because %.*s",
-                TEXT_OF(GET_TEXT(&own.elements[0], Omission.message)));
-        }
-        missing = missing.count > 0 ? missing : own;
     }
     if (missing.count == 0 || (read->when.revision != 0 && !is_lost)) {
         return true;

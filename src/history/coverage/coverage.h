@@ -120,8 +120,7 @@ MUST_USE enum err coverage_check_state(
 
 /* -- Mirrors (coverage_mirror.c) --------------------------------------------------------------- */
 
-/* State the gaps that overlap the period. A cluster has none. A statement without "from" comes
- * first, and means that the mirror had no copy of something at all. */
+/* State the gaps that overlap the period. A cluster has none. */
 void coverage_check_gaps(struct coverage *coverage, const struct coverage_period *period);
 
 /* -- Permissions (coverage_access.c) ----------------------------------------------------------- */

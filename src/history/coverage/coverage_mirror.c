@@ -100,7 +100,8 @@ static void check_secrets(
         }
     } else if (period->from.time_ms < since_ms && reads(coverage, bytes_of_string("secrets"))) {
         coverage_add_interval(coverage, COVERAGE_MIRROR,
-            tree_format(&coverage->tree, "the mirror has the Secrets of its source only since %.*s",
+            tree_format(&coverage->tree,
+                "the mirror may lack the Secrets of its source before %.*s",
                 TEXT_OF(GET_TEXT(status, MirrorStatus.secretsSince))),
             0, since_ms);
     }

@@ -12,10 +12,12 @@
 #include "history/rollback/plan/rollback_merge.h"
 #include "history/rollback/plan/rollback_replacement.h"
 #include "history/rollback/scope/rollback_managers.h"
+#include "history/rollback/scope/rollback_mirror.h"
 #include "history/rollback/scope/rollback_owner.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 
+#define UNRECORDED "it existed then, but the mirror had not recorded it"
 #define PARTIAL "what was changed again since stays"
 
 /* -- Steps ------------------------------------------------------------------------------------- */
@@ -448,6 +450,9 @@ static enum err delete_new(struct rollback_planner *planner, const struct rollba
     if (planner->options->keeps_new) {
         return leave(planner, "--keep-new keeps it");
     }
+    if (rollback_mirror_had_missed(planner->source, subject->now)) {
+        return leave(planner, UNRECORDED);
+    }
     if (subject->after == NULL && is_in_new_namespace(planner, subject)) {
         planner->is_collected = true;
         return ERR_OK;
@@ -520,6 +525,9 @@ static enum err choose_exact_step(
         }
     } else if (redacted_is(subject->then)) {
         return refuse_redacted(planner, subject);
+    }
+    if (subject->then == NULL && rollback_mirror_had_missed(planner->source, subject->now)) {
+        return refuse(planner, subject, bytes_of_string(UNRECORDED));
     }
     TRY(rollback_exact_conflict(planner, subject, &why));
     if (why.size > 0) {

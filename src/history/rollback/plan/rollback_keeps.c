@@ -12,6 +12,7 @@
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
 #include "history/rollback/scope/rollback_managers.h"
+#include "history/rollback/scope/rollback_mirror.h"
 #include "history/rollback/scope/rollback_owner.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -242,6 +243,10 @@ static struct bytes describe(struct rollback_planner *planner,
     if (exists != (subject->then != NULL)) {
         if (!subject->is_named && !is_changed_by_user(planner, subject)) {
             return bytes_of(NULL, 0);
+        }
+        if (exists && planner->reason.size > 0 &&
+            rollback_mirror_had_missed(planner->source, subject->now)) {
+            return planner->reason;
         }
         return text_format(planner->tree->arena, "%s since%s%.*s", exists ? "created" : "deleted",
             planner->reason.size > 0 ? "; " : "", TEXT_OF(planner->reason));

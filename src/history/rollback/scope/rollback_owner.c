@@ -6,6 +6,7 @@
 #include "controllers/lookup.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/rollback_impl.h"
+#include "history/rollback/scope/rollback_mirror.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/registry/type_registry.h"
@@ -220,7 +221,8 @@ bool rollback_removes(const struct rollback_planner *planner, const struct objec
     return !planner->options->keeps_new && !planner->options->only_gone &&
            view_get(source->then, key) == NULL &&
            (source->after == NULL || view_get(source->after, key) != NULL) &&
-           rollback_scope_covers(planner->scope, key);
+           rollback_scope_covers(planner->scope, key) &&
+           !rollback_mirror_had_missed(source, view_get(source->now, key));
 }
 
 bool rollback_removes_controller(
