@@ -58,7 +58,7 @@ static enum err open_parent(const struct server_files *files, const char *dir, s
     if (files->options.is_return) {
         return status.st_uid == 0 && status.st_gid == files->user.gid &&
                        server_files_announce(files, dir, "its group becomes root")
-                   ? server_files_set_group(dir, 0, mode, error)
+                   ? server_files_set_group(files, dir, mode, error)
                    : ERR_OK;
     }
     if (server_files_allows(dir, X_OK)) {
@@ -70,17 +70,11 @@ static enum err open_parent(const struct server_files *files, const char *dir, s
             "the user " SERVER_USER " cannot enter %.150s: allow that, or choose another place",
             dir);
     }
-    if (server_files_has_acl(dir, ACL_ACCESS)) {
-        return error_set(error, ERR_FORBIDDEN,
-            "the user " SERVER_USER " cannot enter %.150s, which has an ACL: remove that with "
-            "setfacl -b, or run setfacl -m g:" SERVER_USER ":x on it",
-            dir);
-    }
     if (server_files_is_private_dir(files, dir)) {
         TRY(server_files_check_private_dir(files, dir, error));
     }
     return server_files_announce(files, dir, "the group " SERVER_USER " may enter it")
-               ? server_files_set_group(dir, files->user.gid, mode | S_IXGRP, error)
+               ? server_files_set_group(files, dir, mode | S_IXGRP, error)
                : ERR_OK;
 }
 

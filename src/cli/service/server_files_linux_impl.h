@@ -45,11 +45,6 @@ enum file_writer found_file_writer(
 /* Whether a user other than root can have made it a link to a file from elsewhere. */
 bool found_file_may_be_planted(const struct found_file *found);
 
-/* Whether `path` has the ACL `attribute`. */
-#define ACL_ACCESS "system.posix_acl_access"
-#define ACL_DEFAULT "system.posix_acl_default"
-bool server_files_has_acl(const char *path, const char *attribute);
-
 /* Where to put a warning; NULL if there already is one. */
 struct error *server_files_warning(const struct server_files *files);
 
@@ -63,6 +58,10 @@ bool server_files_is_private_dir(const struct server_files *files, const char *d
 MUST_USE enum err server_files_check_private_dir(
     const struct server_files *files, const char *dir, struct error *error);
 
+/* Close those files to other users, where that is safe. */
+MUST_USE enum err server_files_protect_unnamed(
+    const struct server_files *files, const char *dir, struct error *error);
+
 /* Check the subdirectories of /etc/reckon that were opened earlier, whether or not a setting still
  * leads through them. With `is_return`, close them. */
 MUST_USE enum err server_files_review_private_dirs(
@@ -74,8 +73,10 @@ bool server_files_announce(const struct server_files *files, const char *path, c
 /* Whether the user has the permissions `mode` on `path` itself, whatever those of its parents. */
 bool server_files_allows(const char *path, int mode);
 
+/* Give `path` to the server's group, or with `is_return` to root's, with the group bits of `mode`.
+ * Nobody else that an ACL names gains or loses a right. */
 MUST_USE enum err server_files_set_group(
-    const char *path, gid_t group, mode_t mode, struct error *error);
+    const struct server_files *files, const char *path, mode_t mode, struct error *error);
 
 /* Let the user through the existing parents of `path`, or fail if they are not reckon's own. With
  * `is_return`, undo that. */

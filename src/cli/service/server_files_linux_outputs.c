@@ -273,7 +273,7 @@ static void create(const struct server_files *files, int flag, const char *path)
          end = strchr(end + 1, '/')) {
         (void)snprintf(parent, sizeof parent, "%.*s", (int)(end - path), path);
         if (mkdir(parent, MODE_PRIVATE) == 0) {
-            (void)!server_files_set_group(parent, files->user.gid, MODE_PASSABLE, NULL);
+            (void)!server_files_set_group(files, parent, MODE_PASSABLE, NULL);
         }
     }
     if (is_packaged || strcmp(path, UNIT_PATHS_LOGS_DIR) == 0 ||

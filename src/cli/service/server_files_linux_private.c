@@ -81,14 +81,19 @@ static enum err for_each_below(
 }
 
 /* A file of the server's group is meant for the server. */
-static enum err check_entry(
-    const struct server_files *files, FTS *tree, FTSENT *entry, struct error *error)
+static bool is_exposed(const struct server_files *files, FTS *tree, FTSENT *entry)
 {
     if (entry->fts_info == FTS_D && !server_files_allows(entry->fts_path, X_OK)) {
         (void)fts_set(tree, entry, FTS_SKIP);
     }
-    if (entry->fts_info == FTS_F && entry->fts_statp->st_gid != files->user.gid &&
-        !is_named(files, entry->fts_statp) && server_files_allows(entry->fts_path, R_OK)) {
+    return entry->fts_info == FTS_F && entry->fts_statp->st_gid != files->user.gid &&
+           !is_named(files, entry->fts_statp) && server_files_allows(entry->fts_path, R_OK);
+}
+
+static enum err check_entry(
+    const struct server_files *files, FTS *tree, FTSENT *entry, struct error *error)
+{
+    if (is_exposed(files, tree, entry)) {
         return error_set(error, ERR_FORBIDDEN,
             "no setting names %.150s, but the user " SERVER_USER " can read it once it may enter "
             "the directory: chmod o= that file, or move it",
@@ -106,10 +111,39 @@ enum err server_files_check_private_dir(
     return files->round->is_collecting ? ERR_OK : for_each_below(files, copy, check_entry, error);
 }
 
+/* A file with another link may be in use elsewhere. */
+static enum err protect_entry(
+    const struct server_files *files, FTS *tree, FTSENT *entry, struct error *error)
+{
+    AUTO(found_file_close) struct found_file found = {.fd = -1};
+    char name[FOUND_FILE_NAME_SIZE];
+
+    if (!is_exposed(files, tree, entry) || found_file_open(&found, files, entry->fts_path) != 0 ||
+        found.path_writer != FILE_WRITER_ROOT || found.status.st_nlink != 1) {
+        return ERR_OK;
+    }
+    found_file_name(&found, name);
+    if (server_files_announce(
+            files, entry->fts_path, "no setting names it, so other users lose their access") &&
+        chmod(name, found.status.st_mode & ALLPERMS & ~(mode_t)S_IRWXO) != 0) {
+        return folder_fail(error, "chmod", entry->fts_path);
+    }
+    return ERR_OK;
+}
+
+enum err server_files_protect_unnamed(
+    const struct server_files *files, const char *dir, struct error *error)
+{
+    char copy[PATH_MAX];
+
+    (void)snprintf(copy, sizeof copy, "%s", dir);
+    return for_each_below(files, copy, protect_entry, error);
+}
+
 static bool was_opened(const struct server_files *files, const struct stat *status)
 {
     return S_ISDIR(status->st_mode) && status->st_uid == 0 && status->st_gid == files->user.gid &&
-           (status->st_mode & (S_IRWXG | S_IXOTH)) == S_IXGRP;
+           (status->st_mode & (S_IWGRP | S_IXGRP | S_IXOTH)) == S_IXGRP;
 }
 
 static enum err review_entry(
@@ -135,7 +169,7 @@ static enum err review_entry(
     found_file_name(&found, name);
     return server_files_announce(files, entry->fts_path, "its group becomes root")
                ? server_files_set_group(
-                     name, 0, found.status.st_mode & ALLPERMS & ~(mode_t)S_IRWXG, error)
+                     files, name, found.status.st_mode & ALLPERMS & ~(mode_t)S_IRWXG, error)
                : ERR_OK;
 }
 

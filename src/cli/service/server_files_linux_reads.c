@@ -6,7 +6,6 @@
 #include "cli/service/server_files_linux_impl.h"
 
 #include <errno.h>
-#include <libgen.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -25,7 +24,6 @@
 #define NOT_REPLACEABLE                                                                            \
     "the server will not start after %.180s is replaced with mode 0600, because "
 #define OTHERS_CHANGE "a user other than root can change "
-#define ACL_REMEDY "remove the ACLs of the file and its directory with setfacl -b"
 
 enum { ARENA_MAX = 64 << 20 };
 
@@ -58,7 +56,7 @@ static enum err set_group(const struct reader *reader, const struct found_file *
     found_file_name(found, name);
     if (server_files_announce(files, path,
             is_return ? "its group becomes root" : "the group " SERVER_USER " may read it") &&
-        server_files_set_group(name, is_return ? 0 : files->user.gid, mode, NULL) != ERR_OK) {
+        server_files_set_group(files, name, mode, NULL) != ERR_OK) {
         return folder_fail(error, "let the group " SERVER_USER " read", path);
     }
     return ERR_OK;
@@ -91,7 +89,6 @@ static void check_replaceable(
 {
     const char *doubt = find_doubt(reader, found);
     struct error *warning = server_files_warning(reader->files);
-    char real[PATH_MAX];
 
     if (reader->is_optional || !needs_group(reader, &found->status)) {
         return;
@@ -99,9 +96,6 @@ static void check_replaceable(
     if (doubt != NULL) {
         (void)error_set(warning, ERR_FORBIDDEN,
             NOT_REPLACEABLE "%s: prevent that, or keep the file in /etc/reckon", path, doubt);
-    } else if (realpath(path, real) != NULL && server_files_has_acl(dirname(real), ACL_DEFAULT)) {
-        (void)error_set(warning, ERR_FORBIDDEN,
-            NOT_REPLACEABLE "its directory has a default ACL: " ACL_REMEDY, path);
     }
 }
 
@@ -130,12 +124,11 @@ static enum err grant_file(const struct reader *reader, const struct found_file 
             CANNOT_READ "and %s: prevent that, or let the group " SERVER_USER " read it", path,
             doubt);
     }
-    /* The group's bits are the ACL's mask, so to raise them would let in all that it names. */
-    if (server_files_has_acl(name, ACL_ACCESS)) {
-        return error_set(error, ERR_FORBIDDEN,
-            CANNOT_READ "which has an ACL: " ACL_REMEDY ", or let the group " SERVER_USER
-                        " read it with setfacl -m",
-            path);
+    if (S_ISDIR(status->st_mode) && !env_posix_user_can(name, X_OK) &&
+        server_files_is_private_dir(files, path)) {
+        /* At a start, a refusal would stop the server. */
+        TRY(files->options.creates ? server_files_protect_unnamed(files, path, error) : ERR_OK);
+        TRY(server_files_check_private_dir(files, path, error));
     }
     return set_group(reader, found, path, error);
 }

@@ -299,32 +299,67 @@ TEST(files_and_directories_of_others_are_refused)
     end();
 }
 
-/* setfacl -m u:1:rx,g::- with an empty mask, as after chmod 600. */
-static void set_acl(const char *path, const char *attribute)
+/* setfacl -m u:USER:rwx,g::rwx,g:2:rwx,m::MASK */
+static void set_acl(const char *path, uint32_t user, uint32_t mask)
 {
     const uint32_t any = UINT32_MAX;
-    const uint32_t acl[] = {2, 0x70001, any, 0x50002, 1, 0x4, any, 0x10, any, 0x20, any};
+    const uint32_t acl[] = {2, 0x70001, any, 0x70002, user, 0x70004, any, 0x70008, 2,
+        mask << 16 | 0x10, any, 0x20, any};
 
-    if (setxattr(path, attribute, acl, sizeof acl, 0) != 0) {
+    if (setxattr(path, "system.posix_acl_access", acl, sizeof acl, 0) != 0) {
         end();
         print_message("not tested: this needs POSIX ACLs\n");
         skip();
     }
 }
 
-TEST(the_mask_of_an_acl_is_never_raised)
+#define AS(id) "setpriv --reuid " #id " --regid " #id " --clear-groups "
+
+TEST(a_grant_gives_nothing_to_the_others_in_an_acl)
 {
-    begin("umask 077; mkdir etc/dir; touch etc/dir/token etc/token");
-    set_acl("etc/token", "system.posix_acl_access");
-    set_acl("etc/dir", "system.posix_acl_access");
-    expect_refusal(watch("token-auth-file", "etc/token"), "which has an ACL");
-    expect_refusal(watch("token-auth-file", "etc/dir/token"), "which has an ACL");
-    expect_refusal(watch("manifests", "etc/dir"), "which has an ACL");
-    sh("[ \"$(stat -c %a:%g etc/token etc/dir | xargs)\" = '700:0 700:0' ]");
-    assert_string_equal(give("token-auth-file", "secret"), "");
-    set_acl(".", "system.posix_acl_default");
-    expect_refusal(watch("token-auth-file", "secret"), "has a default ACL");
-    assert_string_equal(give("token-auth-file", "secret"), "");
+    const struct server_files_options back = {.is_return = true};
+
+    begin("chmod 755 reckon; umask 077; mkdir etc/dir; touch etc/dir/token etc/token etc/own");
+    set_acl("etc/token", 1, 0);
+    set_acl("etc/own", 60742, 0);
+    set_acl("etc/dir", 1, 4);
+    assert_string_equal(watch("token-auth-file", "etc/token"), "");
+    assert_string_equal(watch("token-auth-file", "etc/own"), "");
+    assert_string_equal(watch("token-auth-file", "etc/dir/token"), "");
+    sh(AS(60742) "sh -c 'cat etc/token etc/own etc/dir/token && ! test -w etc/token'");
+    sh(AS(1) "sh -c '! test -r etc/token && test -r etc/dir && ! test -x etc/dir'");
+    sh(AS(2) "sh -c '! test -r etc/token && test -r etc/dir && ! test -x etc/dir'");
+    assert_string_equal(transfer("token-auth-file", "etc/token", back), "");
+    sh("[ \"$(stat -c %a:%g etc/token etc/dir | xargs)\" = '700:0 740:0' ]");
+    sh(AS(1) "test -r etc/dir");
+    end();
+}
+
+TEST(a_named_private_directory_gives_only_the_named_files)
+{
+    begin("mkdir -m 700 etc/dir; umask 022; touch etc/dir/.env etc/dir/a.yaml");
+    expect_refusal(give("manifests", "etc/dir"), "dir/.env, but");
+    expect_refusal(give("pki-dir", "etc/dir"), "no setting names");
+    sh("[ $(stat -c %a:%g etc/dir) = 700:0 ] && chmod 600 etc/dir/.env");
+    assert_string_equal(give("manifests", "etc/dir"), "");
+    /* A directory that is already open, as 0.9.0 left it, is only a warning. */
+    sh("[ $(stat -c %a:%g etc/dir) = 750:60742 ] && chmod 644 etc/dir/.env");
+    assert_string_equal(give("manifests", "etc/dir"), "");
+    expect_refusal(watch("manifests", "etc/dir"), "dir/.env, but");
+    end();
+}
+
+TEST(a_start_closes_the_other_files_of_a_named_private_directory)
+{
+    const struct server_files_options start = {.creates = true};
+
+    begin("mkdir -m 700 etc/dir; umask 022; touch etc/dir/.env etc/dir/a.yaml public; "
+          "ln public etc/dir/hard; mkdir etc/dir/sub; touch etc/dir/sub/x; chown 1 etc/dir/sub");
+    expect_refusal(transfer("manifests", "etc/dir", start), "no setting names");
+    sh("[ \"$(stat -c %a public etc/dir/sub/x etc/dir | xargs)\" = '644 644 700' ]");
+    sh("cd etc/dir; rm -r hard sub; chmod 644 .env");
+    assert_string_equal(transfer("manifests", "etc/dir", start), "");
+    sh("cd etc/dir; [ \"$(stat -c %a . .env a.yaml | xargs)\" = '750 640 644' ]");
     end();
 }
 
