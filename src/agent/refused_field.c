@@ -30,14 +30,19 @@ static const struct refused_field *find(const struct schema_struct *object, cons
     return NULL;
 }
 
+static struct bytes scalar_text(const struct doc *value)
+{
+    if (value->type == DOC_BOOL) {
+        return bytes_of_string(value->boolean ? "true" : "false");
+    }
+    return value->type == DOC_STRING ? doc_bytes(value) : bytes_of(NULL, 0);
+}
+
 /* Whether the value is set to something other than one of the `harmless` values. */
 static bool is_unsupported(const struct doc *value, const char *harmless)
 {
     struct bytes rest = bytes_of_string(harmless);
-    struct bytes text = value->type == DOC_STRING ? doc_bytes(value)
-                        : value->type != DOC_BOOL
-                            ? bytes_of(NULL, 0)
-                            : bytes_of_string(value->boolean ? "true" : "false");
+    struct bytes text = scalar_text(value);
     struct bytes word;
 
     if (value->type == DOC_ARRAY || value->type == DOC_OBJECT) {

@@ -320,12 +320,21 @@ static uint8_t *put_container(
     return put_byte(writer, at, container->type == DOC_OBJECT ? '}' : ']');
 }
 
+static unsigned indent_of(enum doc_json_form form)
+{
+    switch (form) {
+    case DOC_JSON_PRETTY:
+        return 2;
+    case DOC_JSON_NARROW:
+        return 1;
+    default:
+        return 0;
+    }
+}
+
 enum err doc_json_encode(const struct doc *doc, enum doc_json_form form, struct buffer *buffer)
 {
-    struct json_writer writer = {.buffer = buffer,
-        .indent = form == DOC_JSON_PRETTY   ? 2
-                  : form == DOC_JSON_NARROW ? 1
-                                            : 0};
+    struct json_writer writer = {.buffer = buffer, .indent = indent_of(form)};
 
     (void)close_cursor(
         &writer, put_value(&writer, open_cursor(&writer), doc, form == DOC_JSON_CANONICAL));

@@ -110,6 +110,7 @@ static bool read_url(struct bytes url, char *out_address, size_t size)
 {
     struct bytes scheme = {0}, authority = bytes_of_string("");
     bool is_secure, has_port = false;
+    const char *default_port;
 
     (void)text_next(&url, ':', &scheme);
     is_secure = text_is_alike(scheme, "https");
@@ -119,10 +120,8 @@ static bool read_url(struct bytes url, char *out_address, size_t size)
         has_port = strchr("@]:", url.base[i]) != NULL ? url.base[i] == ':' : has_port;
         authority = bytes_of(url.base + start, i + 1 - start);
     }
-    (void)snprintf(out_address, size, "%.*s%s", TEXT_OF(authority),
-        has_port    ? ""
-        : is_secure ? ":443"
-                    : ":80");
+    default_port = is_secure ? ":443" : ":80";
+    (void)snprintf(out_address, size, "%.*s%s", TEXT_OF(authority), has_port ? "" : default_port);
     return is_secure;
 }
 

@@ -48,9 +48,11 @@ static int64_t settle(struct side *side, const struct side *other, struct run *r
     }
     size = side->gaps[run->gap];
     do {
-        facing = other->gaps[run->gap] > 0      ? run->gap
-                 : side->gaps[run->gap] == size ? facing
-                                                : UNMATCHED;
+        if (other->gaps[run->gap] > 0) {
+            facing = run->gap;
+        } else if (side->gaps[run->gap] != size) {
+            facing = UNMATCHED;
+        }
         size = side->gaps[run->gap];
         moves++;
     } while (slide(side, run, false));

@@ -39,6 +39,18 @@ void metric_text_begin(struct metric_text *text, const char *name, const char *s
     add_word(text, suffix);
 }
 
+static const char *escape_of(uint8_t byte)
+{
+    switch (byte) {
+    case '\n':
+        return "\\n";
+    case '"':
+        return "\\\"";
+    default:
+        return "\\\\";
+    }
+}
+
 void metric_text_label(struct metric_text *text, const char *name, struct bytes value)
 {
     size_t from = 0;
@@ -52,7 +64,7 @@ void metric_text_label(struct metric_text *text, const char *name, struct bytes 
 
         if (byte == '\n' || byte == '"' || byte == '\\') {
             add(text, bytes_of(value.base + from, i - from));
-            add_word(text, byte == '\n' ? "\\n" : byte == '"' ? "\\\"" : "\\\\");
+            add_word(text, escape_of(byte));
             from = i + 1;
         }
     }

@@ -125,7 +125,10 @@ static int32_t last_difference(const struct search *search, int32_t d, int32_t i
     removal = removal == UNREACHED || removal == search->old.count ? UNREACHED : removal + 1;
     addition = new_position(search, d, i, addition) > search->new.count ? UNREACHED : addition;
     *out_removes = removal > addition;
-    return d == 0 ? search->old.done : *out_removes ? removal : addition;
+    if (d == 0) {
+        return search->old.done;
+    }
+    return *out_removes ? removal : addition;
 }
 
 /* Fill rows[d], and return the index of the path that gets furthest. */

@@ -283,11 +283,14 @@ static const struct cel_type *reject_call(struct checker *checker, const struct 
     char types[ERROR_TEXT_MAX / 2] = "", text[CEL_TYPE_TEXT_MAX];
     /* Kubernetes writes operators as _>_, !_ and @in. */
     bool is_operator = node->name.size > 0 && strchr("!%&*+-/<=>|", node->name.base[0]) != NULL;
-    const char *before = text_is(node->name, "in")        ? "@"
-                         : is_operator && node->count > 1 ? "_"
-                                                          : "";
+    const char *before = "";
     size_t size = 0;
 
+    if (text_is(node->name, "in")) {
+        before = "@";
+    } else if (is_operator && node->count > 1) {
+        before = "_";
+    }
     for (size_t i = 0; i < node->count && size < sizeof types; i++) {
         cel_type_write(cel_type_resolve(checker->compiler, node->children[i]->type, true), text);
         size +=

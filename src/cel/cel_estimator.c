@@ -81,7 +81,10 @@ static uint64_t value_max(const struct cel_node *node)
 {
     bool is_known = node->kind == CEL_NODE_LITERAL && node->value.kind == CEL_INT;
 
-    return !is_known ? CEL_UNBOUNDED : node->value.integer > 0 ? (uint64_t)node->value.integer : 1;
+    if (!is_known) {
+        return CEL_UNBOUNDED;
+    }
+    return node->value.integer > 0 ? (uint64_t)node->value.integer : 1;
 }
 
 static struct bounds bounds_of_result(const struct cel_node *node,

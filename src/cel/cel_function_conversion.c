@@ -116,6 +116,14 @@ static struct cel_value to_time(const struct cel_call *call)
                                          : cel_read_timestamp(cel_bytes(value));
 }
 
+static const char *non_finite_name(double number)
+{
+    if (number > 0) {
+        return "+Inf";
+    }
+    return number < 0 ? "-Inf" : "NaN";
+}
+
 /* As Go's %g: the fewest digits that read back as `number`. */
 static void write_double(double number, char text[CEL_SCALAR_TEXT_MAX])
 {
@@ -124,10 +132,7 @@ static void write_double(double number, char text[CEL_SCALAR_TEXT_MAX])
     long exponent;
 
     if (!__builtin_isfinite(number)) {
-        snprintf(text, CEL_SCALAR_TEXT_MAX, "%s",
-            number > 0   ? "+Inf"
-            : number < 0 ? "-Inf"
-                         : "NaN");
+        snprintf(text, CEL_SCALAR_TEXT_MAX, "%s", non_finite_name(number));
         return;
     }
     for (; decimals < DOUBLE_DIGITS_MAX; decimals++) {

@@ -93,10 +93,24 @@ static void put_value(struct formatter *formatter, struct cel_value value, unsig
     }
 }
 
+static unsigned base_of(int clause)
+{
+    switch (clause) {
+    case 'b':
+        return 2;
+    case 'o':
+        return 8;
+    case 'd':
+        return 10;
+    default:
+        return 16;
+    }
+}
+
 static void put_digits(struct formatter *formatter, uint64_t number, int clause, size_t width)
 {
     const char *digits = clause == 'X' ? "0123456789ABCDEF" : "0123456789abcdef";
-    unsigned base = clause == 'b' ? 2 : clause == 'o' ? 8 : clause == 'd' ? 10 : 16;
+    unsigned base = base_of(clause);
     char text[64];
     size_t size = 0;
 

@@ -126,9 +126,10 @@ static enum scope classify(const struct ip *ip)
         if (bytes[0] >> 4 == 0xe || number == UINT32_MAX) {
             return number >> 8 == 0xe00000 ? LINK_LOCAL_MULTICAST : OTHER;
         }
-        return bytes[0] == 127          ? LOOPBACK
-               : number >> 16 == 0xa9fe ? LINK_LOCAL_UNICAST
-                                        : GLOBAL_UNICAST;
+        if (bytes[0] == 127) {
+            return LOOPBACK;
+        }
+        return number >> 16 == 0xa9fe ? LINK_LOCAL_UNICAST : GLOBAL_UNICAST;
     }
     if (bytes[0] == 0xff) {
         return (bytes[1] & 0x0f) == 2 ? LINK_LOCAL_MULTICAST : OTHER;

@@ -67,7 +67,10 @@ uint64_t cel_compare_steps(struct cel_value a, struct cel_value b)
 {
     bool has_bytes = a.kind == b.kind && a.kind != CEL_TIMESTAMP;
 
-    return 1 + (has_bytes ? (a.count < b.count ? a.count : b.count) / CEL_BYTES_PER_STEP : 0);
+    if (!has_bytes) {
+        return 1;
+    }
+    return 1 + (a.count < b.count ? a.count : b.count) / CEL_BYTES_PER_STEP;
 }
 
 static struct cel_value equal(

@@ -151,10 +151,13 @@ static struct doc merge_list(struct tree *tree, const struct part *part, const s
 
     FOR_EACH (entry, old) {
         const struct doc *added = entry_named(new, GET_TEXT(entry, KubeconfigEntry.name));
-        tree_append(tree, &merged,
-            added == NULL ? *entry
-            : is_context  ? merge_entry(tree, part->content, entry, added)
-                          : *added);
+        if (added == NULL) {
+            tree_append(tree, &merged, *entry);
+        } else if (is_context) {
+            tree_append(tree, &merged, merge_entry(tree, part->content, entry, added));
+        } else {
+            tree_append(tree, &merged, *added);
+        }
     }
     FOR_EACH (item, new) {
         if (entry_named(old, GET_TEXT(item, KubeconfigEntry.name)) == NULL) {

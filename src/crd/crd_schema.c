@@ -413,8 +413,11 @@ static void compile_constraints(struct tree *tree, struct crd_node *node)
     for (int i = 0; i < CRD_COMBINATOR_COUNT; i++) {
         const struct doc *value =
             crd_schema_keyword(source, combinators[i], i == CRD_NOT ? DOC_OBJECT : DOC_ARRAY);
-        uint32_t count = value == NULL ? 0 : i == CRD_NOT ? 1 : value->count;
+        uint32_t count = 0;
 
+        if (value != NULL) {
+            count = i == CRD_NOT ? 1 : value->count;
+        }
         if (count > 0) {
             constraints->branches[i] =
                 compile_all(tree, i == CRD_NOT ? value : value->elements, count);

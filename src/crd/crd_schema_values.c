@@ -139,6 +139,18 @@ static enum crd_type type_of(const struct doc *value)
     }
 }
 
+static const char *number_format(enum crd_type type)
+{
+    switch (type) {
+    case CRD_INTEGER:
+        return "int64";
+    case CRD_NUMBER:
+        return "float64";
+    default:
+        return "";
+    }
+}
+
 static void check_type(struct walk *walk, const struct crd_node *node, struct crd_value value)
 {
     static const char *const names[] = {[CRD_ANY] = "null",
@@ -157,12 +169,11 @@ static void check_type(struct walk *walk, const struct crd_node *node, struct cr
                 (expected == CRD_INT_OR_STRING && (found == CRD_INTEGER || found == CRD_STRING)) ||
                 (found == CRD_ANY && node->is_nullable) || (expected == CRD_ANY && !blames_format);
 
-    walk->score += expected == CRD_ANY && !has_format ? 0 : fits ? 2 : 1;
+    if (expected != CRD_ANY || has_format) {
+        walk->score += fits ? 2 : 1;
+    }
     if (!fits && blames_format) {
-        report_type(walk, value.at, node->constraints->format_name,
-            doc_text(found == CRD_INTEGER  ? "int64"
-                     : found == CRD_NUMBER ? "float64"
-                                           : ""));
+        report_type(walk, value.at, node->constraints->format_name, doc_text(number_format(found)));
     } else if (!fits) {
         report_type(walk, value.at, bytes_of_string(names[expected]), doc_text(names[found]));
     }

@@ -97,11 +97,9 @@ static void report_failure(
         const struct doc *value = tree_at(source, names[i][1]);
         bool is_pointer =
             strcmp(names[i][0], "Reason") == 0 || strcmp(names[i][0], "OptionalOldSelf") == 0;
+        struct doc unset = is_pointer ? doc_null() : doc_text("");
 
-        tree_set(&tree, &shown, names[i][0],
-            value != NULL ? *value
-            : is_pointer  ? doc_null()
-                          : doc_text(""));
+        tree_set(&tree, &shown, names[i][0], value != NULL ? *value : unset);
     }
     issues_invalid_form(issues, at, &shown, detail);
 }

@@ -62,10 +62,10 @@ static void check_pattern(
     if (err != ERR_OK) {
         issues_add(review->issues, ISSUE_INVALID, at, GET(schema, JSONSchemaProps.pattern),
             "must be a valid regular expression, but isn't: error parsing regexp: %s", error.text);
+        size = err == ERR_TOO_BIG ? REFUSED_PATTERN_SIZE : pattern.size;
+    } else {
+        size = cel_regex_size(regex);
     }
-    size = err == ERR_OK        ? cel_regex_size(regex)
-           : err == ERR_TOO_BIG ? REFUSED_PATTERN_SIZE
-                                : pattern.size;
     review->pattern_size += size;
     if (!meter_add(review->issues->meter, size * CRD_STEPS_PER_INSTRUCTION)) {
         review->issues->err = ERR_CANCELED;

@@ -340,9 +340,13 @@ static enum err process_input(struct consensus *consensus, struct input *input)
     TRY(fill_entries(consensus, input));
     input->event.time = consensus_now(consensus);
     consensus->update = (struct raft_update){0};
-    code = input->message.type == RAFT_REQUEST_VOTE ? step_vote_request(consensus, input)
-           : input->is_passive                      ? step_as_stranger(consensus, input)
-                               : raft_step(&consensus->raft, &input->event, &consensus->update);
+    if (input->message.type == RAFT_REQUEST_VOTE) {
+        code = step_vote_request(consensus, input);
+    } else if (input->is_passive) {
+        code = step_as_stranger(consensus, input);
+    } else {
+        code = raft_step(&consensus->raft, &input->event, &consensus->update);
+    }
     if (code == 0) {
         publish_update(consensus, input, uncommitted);
         return ERR_OK;
@@ -570,9 +574,14 @@ uint64_t consensus_leader(const struct consensus *consensus)
 {
     const struct raft *raft = &consensus->raft;
 
-    return raft->state == RAFT_LEADER     ? raft->id
-           : raft->state == RAFT_FOLLOWER ? raft->follower_state.current_leader.id
-                                          : 0;
+    switch (raft->state) {
+    case RAFT_LEADER:
+        return raft->id;
+    case RAFT_FOLLOWER:
+        return raft->follower_state.current_leader.id;
+    default:
+        return 0;
+    }
 }
 
 uint64_t consensus_next_index(const struct consensus *consensus)

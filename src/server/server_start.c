@@ -153,6 +153,14 @@ static bool find_member_address(const struct server *server, char out_address[EN
     return self != NULL;
 }
 
+static const char *default_address(const struct server *server)
+{
+    if (is_alone(server)) {
+        return LISTEN_ANY;
+    }
+    return server->saved.count > 0 ? server->saved.list[0] : LISTEN_DEFAULT;
+}
+
 static enum err bind_address(struct server *server, struct error *error)
 {
     const char *address_to_bind = server->options.listen;
@@ -161,9 +169,7 @@ static enum err bind_address(struct server *server, struct error *error)
     enum err err;
 
     if (address_to_bind == NULL) {
-        address_to_bind = is_alone(server)          ? LISTEN_ANY
-                          : server->saved.count > 0 ? server->saved.list[0]
-                                                    : LISTEN_DEFAULT;
+        address_to_bind = default_address(server);
     }
     err = porter_create(server->env, address_to_bind, &server->porter, error);
     if (err != ERR_OK && server->saved.count > 0 &&

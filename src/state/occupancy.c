@@ -129,7 +129,10 @@ struct update {
 
 static int64_t bounded(int64_t amount)
 {
-    return amount < 0 ? 0 : amount < amount_max ? amount : amount_max;
+    if (amount < 0) {
+        return 0;
+    }
+    return amount < amount_max ? amount : amount_max;
 }
 
 /* The index of a resource in common[]; COMMON for others. */

@@ -52,9 +52,10 @@ static const char *escape_of(struct bytes rest)
     case '&':
         return "\\u0026";
     case 0xe2:
-        return text_begins(rest, "\xe2\x80\xa8")   ? "\\u2028"
-               : text_begins(rest, "\xe2\x80\xa9") ? "\\u2029"
-                                                   : NULL;
+        if (text_begins(rest, "\xe2\x80\xa8")) {
+            return "\\u2028";
+        }
+        return text_begins(rest, "\xe2\x80\xa9") ? "\\u2029" : NULL;
     default:
         return NULL;
     }

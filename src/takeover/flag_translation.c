@@ -154,7 +154,10 @@ static const char *as_boolean(const char *value)
 {
     bool is_true;
 
-    return !text_read_bool(bytes_of_string(value), &is_true) ? value : is_true ? "true" : "false";
+    if (!text_read_bool(bytes_of_string(value), &is_true)) {
+        return value;
+    }
+    return is_true ? "true" : "false";
 }
 
 static void note_unless_equal(struct translation *translation, const char *own)

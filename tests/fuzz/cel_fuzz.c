@@ -18,7 +18,10 @@ static const struct cel_type *field_type(const struct cel_type *object, struct b
     static const enum cel_kind kinds[] = {CEL_STRING, CEL_INT, CEL_DOUBLE, CEL_LIST, CEL_MAP};
     const char *found = name.size == 1 ? memchr(letters, name.base[0], sizeof letters - 1) : NULL;
 
-    return found != NULL ? cel_type_of(kinds[found - letters]) : name.size == 1 ? object : NULL;
+    if (found != NULL) {
+        return cel_type_of(kinds[found - letters]);
+    }
+    return name.size == 1 ? object : NULL;
 }
 
 static void run(struct bytes source, bool is_unchecked)

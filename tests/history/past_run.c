@@ -260,7 +260,13 @@ static void look_around(struct past *past, const char *what, uint64_t first)
     uint64_t last = state_stat(past->state).revision;
 
     for (uint64_t i = 0; i < past->looks; i++) {
-        look(past, i == 0 ? first : i == 1 ? last : first + dice_below(&past->dice, last - first));
+        if (i == 0) {
+            look(past, first);
+        } else if (i == 1) {
+            look(past, last);
+        } else {
+            look(past, first + dice_below(&past->dice, last - first));
+        }
     }
     printf("%s: %" PRIu64 " revisions from %" PRIu64 " to %" PRIu64 ", %" PRIu64
            " wrong; %.1f ms of processor time each\n",
@@ -332,11 +338,15 @@ static bool read_options(int argc, char **argv, struct past *past, uint64_t *out
     int option;
 
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
-        uint64_t *number = option == 'c'   ? &past->changes
-                           : option == 'l' ? &past->looks
-                           : option == 's' ? out_seed
-                                           : NULL;
+        uint64_t *number = NULL;
 
+        if (option == 'c') {
+            number = &past->changes;
+        } else if (option == 'l') {
+            number = &past->looks;
+        } else if (option == 's') {
+            number = out_seed;
+        }
         if (number == NULL) {
             return false;
         }

@@ -167,12 +167,18 @@ enum err admission_rig_write(struct admission_rig *rig, const char *yaml)
     return writing_encode(&rig->writing, &rig->command);
 }
 
+static struct bytes refusal_text(const struct admission_rig *rig, enum err err)
+{
+    if (err == ERR_INVALID) {
+        return rig->writing.issues.items[0].message;
+    }
+    return err == ERR_FORBIDDEN ? rig->writing.failure.message : bytes_of_string(err_text(err));
+}
+
 void admission_rig_assert_refused(struct admission_rig *rig, const char *yaml, const char *why)
 {
     enum err err = admission_rig_write(rig, yaml);
-    struct bytes text = err == ERR_INVALID     ? rig->writing.issues.items[0].message
-                        : err == ERR_FORBIDDEN ? rig->writing.failure.message
-                                               : bytes_of_string(err_text(err));
+    struct bytes text = refusal_text(rig, err);
     size_t size = strlen(why);
 
     if (text.size < size || memcmp(text.base + text.size - size, why, size) != 0) {

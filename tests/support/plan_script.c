@@ -413,9 +413,13 @@ static void run_command(char *words)
         set_manager(words);
     } else if (text_is(verb, "as")) {
         rig.is_other = strcmp(words, "other") == 0;
-        rig.author = strcmp(words, "account") == 0   ? AUTHORSHIP_ACCOUNT
-                     : strcmp(words, "cluster") == 0 ? AUTHORSHIP_CLUSTER
-                                                     : AUTHORSHIP_USER;
+        if (strcmp(words, "account") == 0) {
+            rig.author = AUTHORSHIP_ACCOUNT;
+        } else if (strcmp(words, "cluster") == 0) {
+            rig.author = AUTHORSHIP_CLUSTER;
+        } else {
+            rig.author = AUTHORSHIP_USER;
+        }
     } else if (text_is(verb, "name")) {
         while (words != NULL) {
             add_scope(strsep(&words, " "));

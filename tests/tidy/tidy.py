@@ -409,15 +409,53 @@ ERROR_CHAIN = re.compile(r"""
                          re.VERBOSE)
 
 
+def linted_c_files(tree):
+    """The C files that do not predate the linters."""
+    listed = "tests/lint/before.txt"
+    before = set(tree.source(listed).lines if listed in tree.names else [])
+    return [source for source in tree.c_files() if source.path not in before]
+
+
 @rule
 def error_chains(tree):
     """Errors are passed on by an early return, except in files that predate the linters."""
-    listed = "tests/lint/before.txt"
-    before = set(tree.source(listed).lines if listed in tree.names else [])
-    for source in tree.c_files():
-        if source.path not in before and "= ERR_OK" in source.text:
+    for source in linted_c_files(tree):
+        if "= ERR_OK" in source.text:
             yield from source.findings(
                 ERROR_CHAIN, "a conditional expression passes on {}: use TRY or an if statement")
+
+
+# A parenthesis directly after `?` or `:` only groups a branch, so it is one token with it.
+TERNARY_TOKEN = re.compile(r"[?:]\s*\(|[?,;(){}\[\]]|(?<!\\)\n(?=#)")
+
+
+def ternary_chains(code):
+    """Yield the offset of each conditional expression that has another one as a branch."""
+    first = [None]  # for each open bracket: the first `?` of its current expression
+    reported = set()
+    for match in TERNARY_TOKEN.finditer(code):
+        token = match.group()
+        if token[0] == "?":
+            if first[-1] is None:
+                first[-1] = match.start()
+            elif first[-1] not in reported:
+                reported.add(first[-1])
+                yield first[-1]
+        if token[-1] in "([{":
+            first.append(first[-1] if len(token) > 1 else None)
+        elif token in ")]}" and len(first) > 1:
+            first.pop()
+        elif token in ",;\n":
+            first[-1] = None
+
+
+@rule
+def chained_ternaries(tree):
+    """No ternary is a branch of another, except in files that predate the linters."""
+    for source in linted_c_files(tree):
+        for offset in ternary_chains(source.code):
+            yield source.finding(source.line_of(offset),
+                                 "chained conditional expressions: use if, switch or a table")
 
 
 def functions(source):

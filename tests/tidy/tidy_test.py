@@ -199,6 +199,12 @@ BAD = [
     ("error-chains", "src/log/new.c", "return code != ERR_OK\n    ? code\n    : f();\n", "on code"),
     ("error-chains", "src/log/new.c", "g(a->err == ERR_OK && b ? f() : a->err);\n", "on a->err"),
     ("error-chains", "tests/new.c", "return a.err != ERR_OK || b ? a.err : f();\n", "on a.err"),
+    ("chained-ternaries", "src/log/new.c", "x = a ? 1\n    : b ? 2\n    : 3;\n", "chained"),
+    ("chained-ternaries", "src/log/new.c", "x = a ? b ? 1 : 2 : 3;\n", "chained"),
+    ("chained-ternaries", "src/log/new.c", "x = a ? (b ? 1 : 2) : 3;\n", "chained"),
+    ("chained-ternaries", "src/log/new.h", "x = a ? 1 : (b ? 2 : 3);\n", "chained"),
+    ("chained-ternaries", "tests/new.c", "f(a ? g(1, 2) : b[0] ? (struct c){3, 4} : d);\n",
+     "chained"),
     ("sizes", "src/log/new.c", "int x;\n" * 801, "801 lines"),
     ("sizes", "src/log/new.h", "int x;\n" * 301, "301 lines"),
     ("sizes", "src/log/new.c", LONG_FUNCTION, "long_one() has 71 lines"),
@@ -310,6 +316,26 @@ class Rules(unittest.TestCase):
         files = {"src/log/old.c": "return err == ERR_OK ? f() : err;\n",
                  "tests/lint/before.txt": "src/log/old.c\n"}
         self.assertEqual(findings("error-chains", files)[0], [])
+
+    def test_separate_ternaries_are_not_a_chain(self):
+        for text in ("f(a ? 1 : 2, b ? 3 : 4);",
+                     "x = a ? 1 : 2;\ny = b ? 3 : 4;",
+                     "x = (a ? 1 : 2) + (b ? 3 : 4);",
+                     "x = a ? f(b ? 1 : 2) : c[d ? 0 : 1];",
+                     "x = a ? '?' : \"b ? c : d\"; /* e ? f : g ? h : i */",
+                     "#define A a ? 1 : 2\n#define B b ? 3 : 4\n"):
+            with self.subTest(text=text):
+                self.assertEqual(findings("chained-ternaries", {"src/log/new.c": text})[0], [])
+
+    def test_a_chain_of_ternaries_is_reported_once_at_its_start(self):
+        text = "int x;\nx = a ? 1\n    : b ? 2\n    : c ? 3\n    : 4;\n"
+        found = findings("chained-ternaries", {"src/log/new.c": text})[0]
+        self.assertEqual([finding.line for finding in found], [2])
+
+    def test_files_that_predate_the_linters_may_have_chained_ternaries(self):
+        files = {"src/log/old.c": "x = a ? 1 : b ? 2 : 3;\n",
+                 "tests/lint/before.txt": "src/log/old.c\n"}
+        self.assertEqual(findings("chained-ternaries", files)[0], [])
 
     def test_an_exception_excuses_only_the_number_it_names(self):
         one, two = "x = fork();\n", "x = fork();\ny = fork();\n"

@@ -98,9 +98,13 @@ static bool is_current(const struct renewal *renewal)
         count++;
         position = bytes_are_equal(block, next_ca) ? count : position;
     }
-    return TEXT_IS(next, Authority.phase, "trusted")   ? position > 0
-           : TEXT_IS(next, Authority.phase, "signing") ? position == 1
-                                                       : position == 1 && count == 1;
+    if (TEXT_IS(next, Authority.phase, "trusted")) {
+        return position > 0;
+    }
+    if (TEXT_IS(next, Authority.phase, "signing")) {
+        return position == 1;
+    }
+    return position == 1 && count == 1;
 }
 
 static void on_ca_changed(

@@ -26,6 +26,14 @@ union rights {
 /* How many children have skipped each step. Children are started on several threads. */
 static struct beacon skip_counts[CHAR_BIT];
 
+static int poll_timeout_ms(uint64_t until_ms, uint64_t now_ms)
+{
+    if (until_ms == NEVER) {
+        return -1;
+    }
+    return until_ms > now_ms ? (int)(until_ms - now_ms) : 0;
+}
+
 static enum err await_channel(int channel, short events, uint64_t until_ms)
 {
     struct pollfd one = {.fd = channel, .events = events};
@@ -34,10 +42,7 @@ static enum err await_channel(int channel, short events, uint64_t until_ms)
     do {
         uint64_t now_ms = command_now_ms();
 
-        ready = poll(&one, 1,
-            until_ms == NEVER   ? -1
-            : until_ms > now_ms ? (int)(until_ms - now_ms)
-                                : 0);
+        ready = poll(&one, 1, poll_timeout_ms(until_ms, now_ms));
     } while (ready < 0 && errno == EINTR);
     return ready > 0 ? ERR_OK : ERR_TIMEOUT;
 }

@@ -130,8 +130,10 @@ static const struct dns_value *read_pod(struct lookup *lookup, const char *name)
         return NULL;
     }
     for (int is_v6 = 0; is_v6 < 2 && !is_v4; is_v6++) {
+        const char separator = is_v6 ? ':' : '.';
+
         for (long i = 0; i < dot - name; i++) {
-            text[i] = name[i] == '-' ? (is_v6 ? ':' : '.') : name[i];
+            text[i] = name[i] == '-' ? separator : name[i];
         }
         value.type = is_v6 ? DNS_AAAA : DNS_A;
         is_v4 = inet_pton(is_v6 ? AF_INET6 : AF_INET, text, value.address) == 1;

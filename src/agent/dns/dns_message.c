@@ -84,14 +84,20 @@ static enum dns_code validate_query(const ldns_pkt *packet)
                : DNS_FOUND;
 }
 
+static uint16_t clamp_room(uint16_t room)
+{
+    if (room < DNS_DATAGRAM_MIN) {
+        return DNS_DATAGRAM_MIN;
+    }
+    return room > DNS_DATAGRAM_MAX ? DNS_DATAGRAM_MAX : room;
+}
+
 static void read_query(const ldns_pkt *packet, struct dns_query *query)
 {
     uint16_t room = ldns_pkt_edns_udp_size(packet);
 
     query->refusal = validate_query(packet);
-    query->room = room < DNS_DATAGRAM_MIN   ? DNS_DATAGRAM_MIN
-                  : room > DNS_DATAGRAM_MAX ? DNS_DATAGRAM_MAX
-                                            : room;
+    query->room = clamp_room(room);
     query->flags = (uint16_t)((ldns_pkt_edns_do(packet) ? DNS_WANTS_DNSSEC : 0) |
                               (ldns_pkt_cd(packet) ? DNS_CHECKING_DISABLED : 0));
     if (ldns_pkt_edns(packet) && ldns_pkt_edns_version(packet) > 0) {
@@ -401,6 +407,14 @@ static ldns_status encode(ldns_pkt *reply, size_t size_max, ldns_buffer *output)
     return status;
 }
 
+static uint8_t reply_code(const struct dns_query *query)
+{
+    if (query->has_bad_version) {
+        return DNS_FOUND;
+    }
+    return (uint8_t)(query->refusal == DNS_FOUND ? DNS_FAILED : query->refusal);
+}
+
 static ldns_pkt *begin_reply(const struct dns_query *query)
 {
     const ldns_pkt *request = query->packet;
@@ -415,9 +429,7 @@ static ldns_pkt *begin_reply(const struct dns_query *query)
     ldns_pkt_set_rd(reply, ldns_pkt_rd(request));
     ldns_pkt_set_cd(reply, ldns_pkt_cd(request));
     ldns_pkt_set_ra(reply, true);
-    ldns_pkt_set_rcode(reply, (uint8_t)(query->has_bad_version        ? DNS_FOUND
-                                        : query->refusal == DNS_FOUND ? DNS_FAILED
-                                                                      : query->refusal));
+    ldns_pkt_set_rcode(reply, reply_code(query));
     if (ldns_pkt_edns(request)) {
         ldns_pkt_set_edns_udp_size(reply, DNS_DATAGRAM_MAX);
         ldns_pkt_set_edns_do(reply, ldns_pkt_edns_do(request));

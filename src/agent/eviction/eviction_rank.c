@@ -30,9 +30,14 @@ bool eviction_rank_may_use_reserve(const struct pod_spec *spec)
 
 static int64_t amount_of(enum pressure_kind kind, const struct runtime_use *use)
 {
-    return (int64_t)(kind == PRESSURE_MEMORY ? use->memory
-                     : kind == PRESSURE_DISK ? use->disk
-                                             : use->processes);
+    switch (kind) {
+    case PRESSURE_MEMORY:
+        return (int64_t)use->memory;
+    case PRESSURE_DISK:
+        return (int64_t)use->disk;
+    default:
+        return (int64_t)use->processes;
+    }
 }
 
 /* The pod's usage minus its request. The request for PIDs counts as 0. */

@@ -36,7 +36,10 @@ static int64_t threshold_of(
 {
     int64_t part = (int64_t)((__int128)room->size * threshold->millipercent / 100000);
 
-    return !threshold->is_set ? usual : part > threshold->amount ? part : threshold->amount;
+    if (!threshold->is_set) {
+        return usual;
+    }
+    return part > threshold->amount ? part : threshold->amount;
 }
 
 int64_t pressure_threshold(enum pressure_kind kind, const struct host_load *load)
@@ -116,9 +119,13 @@ bool pressure_update(struct pressure *pressure, const struct host_load *load, ui
             is_hard || pressure->soft_since_ms[i] != 0 ||
             (i == PRESSURE_DISK && (*inodes_since_ms != 0 || is_image_disk_short(load)));
 
-        pressure->needs[i] = is_hard  ? PRESSURE_NEEDS_HARD_EVICTION
-                             : is_due ? PRESSURE_NEEDS_SOFT_EVICTION
-                                      : PRESSURE_NEEDS_NOTHING;
+        if (is_hard) {
+            pressure->needs[i] = PRESSURE_NEEDS_HARD_EVICTION;
+        } else if (is_due) {
+            pressure->needs[i] = PRESSURE_NEEDS_SOFT_EVICTION;
+        } else {
+            pressure->needs[i] = PRESSURE_NEEDS_NOTHING;
+        }
         if (is_short) {
             pressure->better_since_ms[i] = 0;
         } else if (pressure->is_short[i]) {

@@ -17,6 +17,18 @@ enum { TEXT_SIZE_MAX = 4 << 20, LABEL_MAX = 255 };
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
+static uint8_t url_safe_digit(uint8_t digit)
+{
+    switch (digit) {
+    case '+':
+        return '-';
+    case '/':
+        return '_';
+    default:
+        return digit;
+    }
+}
+
 /* Accepts line breaks and missing padding, which common tools produce. */
 static enum err decode_base64(struct bytes text, struct buffer *out)
 {
@@ -26,7 +38,7 @@ static enum err decode_base64(struct bytes text, struct buffer *out)
         text.size--;
     }
     for (size_t i = 0; i < text.size; i++) {
-        uint8_t digit = text.base[i] == '+' ? '-' : text.base[i] == '/' ? '_' : text.base[i];
+        uint8_t digit = url_safe_digit(text.base[i]);
 
         if (digit != '\r' && digit != '\n') {
             TRY(buffer_append(&plain, &digit, 1));

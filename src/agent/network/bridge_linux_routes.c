@@ -203,15 +203,19 @@ static void set_peer_route(struct routing *routing, size_t index)
     err = rtnetlink_set_route(routing->rtnetlink, &desired, &error);
     if (err != ERR_OK) {
         const struct rtnetlink_route *best_route = find_route(routing, &desired.gateway);
+        const char *reason = err_text(err);
 
+        if (!routing->is_tunneled[index]) {
+            if (best_route == NULL) {
+                reason = "this host has no route to that node";
+            } else if (best_route->gateway.size != 0) {
+                reason = "that node is behind a router; use --pod-network auto";
+            }
+        }
         ip_write(&route->to.base, to);
         ip_write(&desired.gateway, via);
         error_set(&error, err, "no route to the pods of node %s (%s/%u via %s): %s", route->name,
-            to, route->to.bits, via,
-            routing->is_tunneled[index] || (best_route != NULL && best_route->gateway.size == 0)
-                ? err_text(err)
-            : best_route == NULL ? "this host has no route to that node"
-                                 : "that node is behind a router; use --pod-network auto");
+            to, route->to.bits, via, reason);
     }
     keep_error(routing, err, &error);
 }

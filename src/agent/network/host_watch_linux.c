@@ -69,9 +69,11 @@ static void read_rule_message(struct host_watch *watch, const struct nlmsghdr *h
 
     if (NFNL_MSG_TYPE(head->nlmsg_type) != NFT_MSG_NEWGEN) {
         watch->is_marked = strcmp(table, watch->marker) == 0;
-        watch->transaction |= strcmp(table, RULESET_TABLE) == 0         ? HOST_CHANGE_NODE_RULES
-                              : strcmp(table, SERVICE_RULES_TABLE) == 0 ? HOST_CHANGE_SERVICE_RULES
-                                                                        : 0;
+        if (strcmp(table, RULESET_TABLE) == 0) {
+            watch->transaction |= HOST_CHANGE_NODE_RULES;
+        } else if (strcmp(table, SERVICE_RULES_TABLE) == 0) {
+            watch->transaction |= HOST_CHANGE_SERVICE_RULES;
+        }
         return;
     }
     if (!watch->is_marked) {
@@ -152,6 +154,20 @@ static int subscribe(int protocol, uint32_t groups)
     return file;
 }
 
+static int open_file(int index)
+{
+    switch (index) {
+    case STOP:
+        return eventfd(0, EFD_CLOEXEC);
+    case RULES:
+        return subscribe(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1));
+    default:
+        return subscribe(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_NEIGH | RTMGRP_TC |
+                                            RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE |
+                                            RTMGRP_IPV6_IFADDR | RTMGRP_IPV6_ROUTE);
+    }
+}
+
 enum err host_watch_create(struct env *env, host_watch_fn on_changed, void *data,
     struct host_watch **out_watch, struct error *error)
 {
@@ -167,12 +183,7 @@ enum err host_watch_create(struct env *env, host_watch_fn on_changed, void *data
     nftables_marker(watch->marker);
     for (int i = 0; i < FILES; i++) {
         watch->files[i].events = POLLIN;
-        watch->files[i].fd =
-            i == STOP    ? eventfd(0, EFD_CLOEXEC)
-            : i == RULES ? subscribe(NETLINK_NETFILTER, 1u << (NFNLGRP_NFTABLES - 1))
-                         : subscribe(NETLINK_ROUTE, RTMGRP_LINK | RTMGRP_NEIGH | RTMGRP_TC |
-                                                        RTMGRP_IPV4_IFADDR | RTMGRP_IPV4_ROUTE |
-                                                        RTMGRP_IPV6_IFADDR | RTMGRP_IPV6_ROUTE);
+        watch->files[i].fd = open_file(i);
         err = watch->files[i].fd < 0 ? err_from_errno(errno) : err;
     }
     if (err == ERR_OK) {

@@ -37,9 +37,11 @@ static void put_peer(struct rtnetlink_ask *ask, uint32_t index, const struct rtn
 {
     struct ndmsg *body = rtnetlink_ask_body(ask, sizeof *body);
 
-    body->ndm_family = peer->is_fdb                       ? AF_BRIDGE
-                       : peer->address.size == IP_V6_SIZE ? AF_INET6
-                                                          : AF_INET;
+    if (peer->is_fdb) {
+        body->ndm_family = AF_BRIDGE;
+    } else {
+        body->ndm_family = peer->address.size == IP_V6_SIZE ? AF_INET6 : AF_INET;
+    }
     body->ndm_ifindex = (int)index;
     body->ndm_state = NUD_PERMANENT;
     body->ndm_flags = peer->is_fdb ? NTF_SELF : 0;

@@ -127,9 +127,13 @@ static void on_listed(void *data, const struct error *error, struct bytes listin
     }
     move(keeper, IDLE);
     keeper->check_ms = env_now_ms(keeper->options.env) + TABLE_SYNC_CHECK_MS;
-    keeper->contents = is_complete ? CONTENTS_COMPLETE
-                       : is_needed ? CONTENTS_FOREIGN
-                                   : CONTENTS_UNNEEDED;
+    if (is_complete) {
+        keeper->contents = CONTENTS_COMPLETE;
+    } else if (is_needed) {
+        keeper->contents = CONTENTS_FOREIGN;
+    } else {
+        keeper->contents = CONTENTS_UNNEEDED;
+    }
     step(keeper);
 }
 

@@ -71,7 +71,8 @@ int oom_score_of(const struct pod_spec *spec, uint32_t container, int64_t memory
     request += share_of(spec);
     score = memory <= 0 || request > memory ? 0 : SCORE_MAX - SCORE_MAX * request / memory;
     /* A Burstable pod always ranks between Guaranteed and BestEffort. */
-    return score < SCORE_MAX + SCORE_GUARANTEED ? SCORE_MAX + SCORE_GUARANTEED
-           : score >= SCORE_MAX                 ? SCORE_MAX - 1
-                                                : (int)score;
+    if (score < SCORE_MAX + SCORE_GUARANTEED) {
+        return SCORE_MAX + SCORE_GUARANTEED;
+    }
+    return score >= SCORE_MAX ? SCORE_MAX - 1 : (int)score;
 }

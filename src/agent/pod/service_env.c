@@ -41,10 +41,13 @@ static struct bytes fold(struct arena *arena, struct bytes text, bool is_upper)
     for (size_t i = 0; characters != NULL && i < copy.size; i++) {
         uint8_t c = characters[i];
 
-        characters[i] = is_upper && c >= 'a' && c <= 'z'    ? (uint8_t)(c - 'a' + 'A')
-                        : !is_upper && c >= 'A' && c <= 'Z' ? (uint8_t)(c - 'A' + 'a')
-                        : c == '-'                          ? '_'
-                                                            : c;
+        if (is_upper && c >= 'a' && c <= 'z') {
+            characters[i] = (uint8_t)(c - 'a' + 'A');
+        } else if (!is_upper && c >= 'A' && c <= 'Z') {
+            characters[i] = (uint8_t)(c - 'A' + 'a');
+        } else if (c == '-') {
+            characters[i] = '_';
+        }
     }
     return bytes_of(characters, characters == NULL ? 0 : copy.size);
 }

@@ -66,6 +66,14 @@ static void read_files(struct resolver *resolver, const char *const *directories
     }
 }
 
+static const char *device_type(mode_t mode)
+{
+    if (S_ISFIFO(mode)) {
+        return "p";
+    }
+    return S_ISBLK(mode) ? "b" : "c";
+}
+
 /* Fill in a device node's missing attributes from the host's device. The owner is copied only for
  * device plugins, not for CDI devices. */
 static enum err complete_node(struct tree *tree, struct doc *node, bool is_cdi, struct error *error)
@@ -94,10 +102,7 @@ static enum err complete_node(struct tree *tree, struct doc *node, bool is_cdi, 
     for (uint32_t i = 0; i < node->count; i++) {
         tree_set_bytes(tree, &found, doc_key(&node->members[i]), node->members[i].value);
     }
-    tree_set(tree, &found, "type",
-        doc_text(S_ISFIFO(status.st_mode)  ? "p"
-                 : S_ISBLK(status.st_mode) ? "b"
-                                           : "c"));
+    tree_set(tree, &found, "type", doc_text(device_type(status.st_mode)));
     tree_set(tree, &found, "major", doc_int(major(status.st_rdev)));
     tree_set(tree, &found, "minor", doc_int(minor(status.st_rdev)));
     *node = found;

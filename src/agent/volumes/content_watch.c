@@ -118,14 +118,20 @@ static void forget_old(struct content_watch *watch)
 
 /* -- Polling ----------------------------------------------------------------------------------- */
 
+static enum volumes_kind kind_of_resource(struct bytes resource)
+{
+    if (text_is(resource, plurals[VOLUMES_SECRET])) {
+        return VOLUMES_SECRET;
+    }
+    return text_is(resource, plurals[VOLUMES_CLAIM]) ? VOLUMES_CLAIM : VOLUMES_CONFIG_MAP;
+}
+
 static void take_change(struct content_watch *watch, const struct doc *now)
 {
     struct bytes resource = GET_TEXT(now, ContentReference.resource);
     struct bytes namespace = GET_TEXT(now, ContentReference.namespace);
     struct bytes name = GET_TEXT(now, ContentReference.name);
-    enum volumes_kind kind = text_is(resource, plurals[VOLUMES_SECRET])  ? VOLUMES_SECRET
-                             : text_is(resource, plurals[VOLUMES_CLAIM]) ? VOLUMES_CLAIM
-                                                                         : VOLUMES_CONFIG_MAP;
+    enum volumes_kind kind = kind_of_resource(resource);
     struct content *content;
     char key[KEY_MAX];
 

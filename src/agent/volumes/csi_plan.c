@@ -103,11 +103,14 @@ static const struct doc *token_request(const struct csi_plan *plan)
 
 static const struct doc *secret_reference(const struct csi_plan *plan)
 {
-    return field_get(source_of(plan), plan->step == CSI_STEP_STAGE_SECRET
-                                          ? FIELD(CSIPersistentVolumeSource.nodeStageSecretRef)
-                                      : plan->step == CSI_STEP_PUBLISH_SECRET
-                                          ? FIELD(CSIPersistentVolumeSource.nodePublishSecretRef)
-                                          : FIELD(CSIPersistentVolumeSource.nodeExpandSecretRef));
+    switch (plan->step) {
+    case CSI_STEP_STAGE_SECRET:
+        return field_get(source_of(plan), FIELD(CSIPersistentVolumeSource.nodeStageSecretRef));
+    case CSI_STEP_PUBLISH_SECRET:
+        return field_get(source_of(plan), FIELD(CSIPersistentVolumeSource.nodePublishSecretRef));
+    default:
+        return field_get(source_of(plan), FIELD(CSIPersistentVolumeSource.nodeExpandSecretRef));
+    }
 }
 
 static bool is_step_needed(const struct csi_plan *plan)
@@ -226,10 +229,6 @@ static enum err take_token(struct csi_plan *plan, const struct doc *answer, stru
 static enum err take(
     struct csi_plan *plan, const struct doc *answer, struct arena *arena, struct error *error)
 {
-    struct doc *secrets = plan->step == CSI_STEP_STAGE_SECRET     ? &plan->stage_secrets
-                          : plan->step == CSI_STEP_PUBLISH_SECRET ? &plan->publish_secrets
-                                                                  : &plan->expand_secrets;
-
     if (plan->step == CSI_STEP_DRIVER) {
         return take_driver(plan, answer, arena, error);
     }
@@ -240,9 +239,11 @@ static enum err take(
     }
     switch (plan->step) {
     case CSI_STEP_STAGE_SECRET:
+        return take_secret(answer, arena, &plan->stage_secrets, error);
     case CSI_STEP_PUBLISH_SECRET:
+        return take_secret(answer, arena, &plan->publish_secrets, error);
     case CSI_STEP_EXPAND_SECRET:
-        return take_secret(answer, arena, secrets, error);
+        return take_secret(answer, arena, &plan->expand_secrets, error);
     case CSI_STEP_TOKEN:
         return take_token(plan, answer, arena);
     case CSI_STEP_DRIVER:

@@ -247,7 +247,10 @@ static enum err register_driver(
 
 static const char *type_of(const struct csi_driver *driver)
 {
-    return is_csi(driver) ? "CSI" : driver->dra_service != NULL ? "DRA" : "device";
+    if (is_csi(driver)) {
+        return "CSI";
+    }
+    return driver->dra_service != NULL ? "DRA" : "device";
 }
 
 /* -- The registration directory ---------------------------------------------------------------- */

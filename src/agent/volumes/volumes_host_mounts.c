@@ -55,10 +55,16 @@ static enum err expand(
 
 static int propagation_of(const char *text)
 {
-    return text == NULL                           ? RUNTIME_MOUNT_PRIVATE
-           : strcmp(text, "HostToContainer") == 0 ? RUNTIME_MOUNT_SLAVE
-           : strcmp(text, "Bidirectional") == 0   ? RUNTIME_MOUNT_SHARED
-                                                  : RUNTIME_MOUNT_PRIVATE;
+    if (text == NULL) {
+        return RUNTIME_MOUNT_PRIVATE;
+    }
+    if (strcmp(text, "HostToContainer") == 0) {
+        return RUNTIME_MOUNT_SLAVE;
+    }
+    if (strcmp(text, "Bidirectional") == 0) {
+        return RUNTIME_MOUNT_SHARED;
+    }
+    return RUNTIME_MOUNT_PRIVATE;
 }
 
 /* The API checks subPath and subPathExpr like this, but cannot know the values of variables. */
@@ -106,10 +112,16 @@ static enum err plan_sub_path(
 /* What is read-only with all that is mounted below (Kubernetes, "Recursive read-only mounts"). */
 static int depth_of(const char *wish)
 {
-    return wish == NULL                      ? RUNTIME_MOUNT_FLAT
-           : strcmp(wish, "Enabled") == 0    ? RUNTIME_MOUNT_DEEP
-           : strcmp(wish, "IfPossible") == 0 ? RUNTIME_MOUNT_DEEP_IF_POSSIBLE
-                                             : RUNTIME_MOUNT_FLAT;
+    if (wish == NULL) {
+        return RUNTIME_MOUNT_FLAT;
+    }
+    if (strcmp(wish, "Enabled") == 0) {
+        return RUNTIME_MOUNT_DEEP;
+    }
+    if (strcmp(wish, "IfPossible") == 0) {
+        return RUNTIME_MOUNT_DEEP_IF_POSSIBLE;
+    }
+    return RUNTIME_MOUNT_FLAT;
 }
 
 static void plan_csi_target(struct volumes_call *call, struct volumes_mount *wanted)

@@ -291,11 +291,18 @@ static enum err make_request(struct exchange *exchange,
 
 static struct bytes explain(enum err err)
 {
-    return bytes_of_string(err == ERR_OK          ? ""
-                           : err == ERR_INVALID   ? "the name or namespace is invalid"
-                           : err == ERR_DUPLICATE ? "another document has the same object"
-                           : err == ERR_TOO_BIG   ? "the document is larger than 3 MiB"
-                                                  : err_text(err));
+    switch (err) {
+    case ERR_OK:
+        return bytes_of_string("");
+    case ERR_INVALID:
+        return bytes_of_string("the name or namespace is invalid");
+    case ERR_DUPLICATE:
+        return bytes_of_string("another document has the same object");
+    case ERR_TOO_BIG:
+        return bytes_of_string("the document is larger than 3 MiB");
+    default:
+        return bytes_of_string(err_text(err));
+    }
 }
 
 static bool is_skipped_hook(const struct exchange_batch *batch, const struct doc *object)

@@ -52,9 +52,14 @@ static enum kind_order rank_of(const struct doc *object)
     const enum kind_order order = kind_order_of(
         schema_kind_typed(GET_TEXT(object, Object.apiVersion), GET_TEXT(object, Object.kind)));
 
-    return order == KIND_ORDER_LIMITS      ? KIND_ORDER_CLASSES
-           : order == KIND_ORDER_WORKLOADS ? KIND_ORDER_OTHER
-                                           : order;
+    switch (order) {
+    case KIND_ORDER_LIMITS:
+        return KIND_ORDER_CLASSES;
+    case KIND_ORDER_WORKLOADS:
+        return KIND_ORDER_OTHER;
+    default:
+        return order;
+    }
 }
 
 static void order_documents(struct exchange_batch *batch)

@@ -44,7 +44,10 @@ static struct bytes keep(struct api_resources *resources, struct bytes text)
 
 static int rank_of(const struct schema_kind *kind)
 {
-    return kind == NULL ? 0 : kind == builtin_kind(kind->builtin) ? 2 : 1;
+    if (kind == NULL) {
+        return 0;
+    }
+    return kind == builtin_kind(kind->builtin) ? 2 : 1;
 }
 
 static void add(struct api_resources *resources, const struct api_resource *resource)

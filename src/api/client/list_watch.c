@@ -363,11 +363,13 @@ static void on_timer_expired(void *data)
     const char *separator = watch->query[0] != '\0' ? "&" : "";
 
     if (watch->revision[0] == '\0') {
-        const char *name = watch->token[0] != '\0' ? "&continue="
-                           : watch->exact[0] != '\0'
-                               ? "&resourceVersionMatch=Exact&resourceVersion="
-                               : "";
+        const char *name = "";
 
+        if (watch->token[0] != '\0') {
+            name = "&continue=";
+        } else if (watch->exact[0] != '\0') {
+            name = "&resourceVersionMatch=Exact&resourceVersion=";
+        }
         (void)snprintf(target, sizeof target, "%s?%s%slimit=%u%s%s", watch->path, watch->query,
             separator, watch->is_unpaged ? 0 : watch->page_size, name,
             watch->token[0] != '\0' ? watch->token : watch->exact);

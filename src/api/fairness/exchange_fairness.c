@@ -136,10 +136,13 @@ static uint64_t hash_flow(const struct exchange *exchange, const struct flow_sch
     const struct rbac_action *action)
 {
     const uint8_t *seed = exchange->shared->dispatcher->seed;
-    struct bytes distinguisher = schema->distinguisher == FLOW_BY_USER        ? exchange->actor.user
-                                 : schema->distinguisher == FLOW_BY_NAMESPACE ? action->namespace
-                                                                              : bytes_of_string("");
+    struct bytes distinguisher = bytes_of_string("");
 
+    if (schema->distinguisher == FLOW_BY_USER) {
+        distinguisher = exchange->actor.user;
+    } else if (schema->distinguisher == FLOW_BY_NAMESPACE) {
+        distinguisher = action->namespace;
+    }
     return siphash(seed, schema->name) + 3 * siphash(seed, distinguisher);
 }
 

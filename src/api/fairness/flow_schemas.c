@@ -84,14 +84,21 @@ static struct fairness_limits read_limits(const struct doc *level)
         .queue_length_max = (uint32_t)GET_INT(queuing, QueuingConfiguration.queueLengthLimit)};
 }
 
+static const struct doc *named_part(
+    const struct doc *given, const struct doc *account, const struct doc *group)
+{
+    if (account != NULL) {
+        return account;
+    }
+    return group != NULL ? group : GET(given, FlowcontrolSubject.user);
+}
+
 static struct flow_subject read_subject(
     struct tree *tree, const struct doc *rule, const struct doc *given)
 {
     const struct doc *account = GET(given, FlowcontrolSubject.serviceAccount),
                      *group = GET(given, FlowcontrolSubject.group);
-    const struct doc *named = account != NULL ? account
-                              : group != NULL ? group
-                                              : GET(given, FlowcontrolSubject.user);
+    const struct doc *named = named_part(given, account, group);
     struct flow_subject subject = {.is_group = group != NULL,
         .is_prefix = text_is(GET_TEXT(named, UserSubject.name), "*"),
         .name = GET_TEXT(named, UserSubject.name),
@@ -129,6 +136,14 @@ static void read_subjects(struct tree *tree, const struct doc *rules, struct flo
     }
 }
 
+static enum flow_distinguisher distinguisher_of(struct bytes method)
+{
+    if (text_is(method, "ByUser")) {
+        return FLOW_BY_USER;
+    }
+    return text_is(method, "ByNamespace") ? FLOW_BY_NAMESPACE : FLOW_BY_NOTHING;
+}
+
 static struct flow_schema read_schema(
     struct tree *tree, const struct doc_member *object, const struct doc *level)
 {
@@ -138,9 +153,7 @@ static struct flow_schema read_schema(
     struct bytes level_uid = GET_TEXT(level, Object.metadata.uid);
     struct flow_schema schema = {.name = doc_key(object),
         .precedence = GET_INT(spec, FlowSchemaSpec.matchingPrecedence),
-        .distinguisher = text_is(method, "ByUser")        ? FLOW_BY_USER
-                         : text_is(method, "ByNamespace") ? FLOW_BY_NAMESPACE
-                                                          : FLOW_BY_NOTHING};
+        .distinguisher = distinguisher_of(method)};
 
     if (uid.size > 0 && level_uid.size > 0) {
         schema.headers = text_format(tree->arena,
@@ -155,8 +168,10 @@ static int compare_schemas(const void *left, const void *right)
 {
     const struct flow_schema *a = left, *b = right;
 
-    return a->precedence != b->precedence ? (a->precedence < b->precedence ? -1 : 1)
-                                          : bytes_compare(a->name, b->name);
+    if (a->precedence != b->precedence) {
+        return a->precedence < b->precedence ? -1 : 1;
+    }
+    return bytes_compare(a->name, b->name);
 }
 
 static struct fairness_level *set_level(

@@ -344,13 +344,22 @@ void exchange_tell(struct exchange *exchange)
 
 /* -- Proofs ------------------------------------------------------------------------------------ */
 
+static const char *proof_content_type(struct bytes proof)
+{
+    if (text_begins(proof, "proof/")) {
+        return "application/json";
+    }
+    if (text_begins(proof, "tile/")) {
+        return "application/octet-stream";
+    }
+    return "text/plain; charset=utf-8";
+}
+
 static void answer_proof(struct exchange *exchange)
 {
     struct bytes proof = exchange->past.inquiry->proof;
 
-    answer_as(exchange, text_begins(proof, "proof/")  ? "application/json"
-                        : text_begins(proof, "tile/") ? "application/octet-stream"
-                                                      : "text/plain; charset=utf-8");
+    answer_as(exchange, proof_content_type(proof));
 }
 
 void exchange_prove(struct exchange *exchange)

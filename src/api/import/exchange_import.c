@@ -66,10 +66,9 @@ static bool add_objects(struct exchange *exchange, struct writing *writing)
     const struct doc *objects = GET(&exchange->options, ImportRequest.items);
     const struct doc *assumed = GET(&exchange->options, ImportRequest.assumed), none = doc_array();
     struct doc results = doc_array(), result;
-    enum err err = import_writing_init(&import, writing, objects,
-        !exchange->is_dry_run ? NULL
-        : assumed != NULL     ? assumed
-                              : &none);
+    const struct doc *assumed_or_none = assumed != NULL ? assumed : &none;
+    enum err err = import_writing_init(
+        &import, writing, objects, exchange->is_dry_run ? assumed_or_none : NULL);
 
     import.namespaces = GET(&exchange->options, ImportRequest.namespaces);
     for (uint32_t i = 0; err == ERR_OK && i < objects->count; i++) {

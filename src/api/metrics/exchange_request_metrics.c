@@ -70,9 +70,10 @@ static const char *path_of(const struct exchange *exchange)
         return "/metrics/slis";
     }
     if (place == ROUTE_HEALTH) {
-        return text_is(exchange->url.segments[0], "livez")    ? "/livez"
-               : text_is(exchange->url.segments[0], "readyz") ? "/readyz"
-                                                              : "/healthz";
+        if (text_is(exchange->url.segments[0], "livez")) {
+            return "/livez";
+        }
+        return text_is(exchange->url.segments[0], "readyz") ? "/readyz" : "/healthz";
     }
     return paths[place] == NULL ? "" : paths[place];
 }
@@ -98,9 +99,13 @@ void exchange_count(struct exchange *exchange)
         key.resource = route->kind->plural;
         key.is_custom = route->kind->custom != NULL;
         key.subresource = route->subresource == NULL ? "" : route->subresource->name;
-        key.scope = route->name.size > 0 || route->verb == ROUTE_CREATE ? "resource"
-                    : route->namespace.size > 0                         ? "namespace"
-                                                                        : "cluster";
+        if (route->name.size > 0 || route->verb == ROUTE_CREATE) {
+            key.scope = "resource";
+        } else if (route->namespace.size > 0) {
+            key.scope = "namespace";
+        } else {
+            key.scope = "cluster";
+        }
     }
     request_metrics_record(core_request_metrics(exchange->shared->core), &key,
         env_now_ns(exchange->shared->env) - exchange->begun_ns);

@@ -542,13 +542,23 @@ static void add_labels(const struct sampler *sampler, const struct doc *all)
 
 /* -- Series ------------------------------------------------------------------------------------ */
 
+static int64_t number_of(const struct doc *value)
+{
+    switch (value->type) {
+    case DOC_BOOL:
+        return value->boolean;
+    case DOC_INT:
+        return value->integer;
+    case DOC_ARRAY:
+        return value->count;
+    default:
+        return 0;
+    }
+}
+
 static void add_number(const struct sampler *sampler, const struct doc *value)
 {
-    int64_t number = value == NULL              ? 0
-                     : value->type == DOC_BOOL  ? value->boolean
-                     : value->type == DOC_INT   ? value->integer
-                     : value->type == DOC_ARRAY ? value->count
-                                                : 0;
+    int64_t number = value == NULL ? 0 : number_of(value);
 
     begin(sampler);
     metric_text_int(sampler->text, number);

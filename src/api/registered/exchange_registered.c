@@ -301,6 +301,26 @@ static void answer_group(struct exchange *exchange, struct bytes name)
 
 /* -- Routing ----------------------------------------------------------------------------------- */
 
+static const char *verb_of(struct bytes method, bool is_watch, bool has_name)
+{
+    if (text_is(method, "GET") || text_is(method, "HEAD")) {
+        if (is_watch) {
+            return "watch";
+        }
+        return has_name ? "get" : "list";
+    }
+    if (text_is(method, "POST")) {
+        return "create";
+    }
+    if (text_is(method, "PUT")) {
+        return "update";
+    }
+    if (text_is(method, "PATCH")) {
+        return "patch";
+    }
+    return has_name ? "delete" : "deletecollection";
+}
+
 /* The path after the version is [watch/][namespaces/NS/]RESOURCE[/NAME[/SUBRESOURCE]]. */
 static struct rbac_action action_of(const struct exchange *exchange)
 {
@@ -310,7 +330,6 @@ static struct rbac_action action_of(const struct exchange *exchange)
     const struct bytes *rest = url->segments + 3 + is_watch;
     unsigned count = url->segments_count - 3 - is_watch;
     struct rbac_action action = {.group = url->segments[1]};
-    bool is_read;
 
     if (count > 2 && text_is(rest[0], "namespaces")) {
         action.namespace = rest[1];
@@ -320,15 +339,8 @@ static struct rbac_action action_of(const struct exchange *exchange)
     action.resource = count > 0 ? rest[0] : bytes_of(NULL, 0);
     action.name = count > 1 ? rest[1] : bytes_of(NULL, 0);
     action.subresource = count > 2 ? rest[2] : bytes_of(NULL, 0);
-    is_read = text_is(method, "GET") || text_is(method, "HEAD");
     (void)text_read_bool(url_parameter(url, "watch"), &is_watch);
-    action.verb = bytes_of_string(is_read && is_watch        ? "watch"
-                                  : is_read                  ? count > 1 ? "get" : "list"
-                                  : text_is(method, "POST")  ? "create"
-                                  : text_is(method, "PUT")   ? "update"
-                                  : text_is(method, "PATCH") ? "patch"
-                                  : count > 1                ? "delete"
-                                                             : "deletecollection");
+    action.verb = bytes_of_string(verb_of(method, is_watch, count > 1));
     return action;
 }
 

@@ -34,7 +34,10 @@ uint64_t exchange_watch_next_bookmark(const struct exchange_watch *watch, uint64
     uint64_t last_ms =
         watch->deadline_ms > LAST_BOOKMARK_MS ? watch->deadline_ms - LAST_BOOKMARK_MS : 0;
 
-    return last_ms <= now_ms ? 0 : last_ms < now_ms + BOOKMARK_MS ? last_ms : now_ms + BOOKMARK_MS;
+    if (last_ms <= now_ms) {
+        return 0;
+    }
+    return last_ms < now_ms + BOOKMARK_MS ? last_ms : now_ms + BOOKMARK_MS;
 }
 
 bool exchange_watch_is_cut_off(const struct exchange *exchange)

@@ -41,7 +41,11 @@ static void copy_printable(struct bytes text, char *out, size_t capacity)
     for (size_t i = 0; i < size; i++) {
         uint8_t byte = text.base[i];
 
-        out[i] = (char)(byte == 0 ? '/' : byte <= ' ' || byte > '~' ? '?' : byte);
+        if (byte == 0) {
+            out[i] = '/';
+        } else {
+            out[i] = (char)(byte <= ' ' || byte > '~' ? '?' : byte);
+        }
     }
     out[size] = '\0';
 }

@@ -25,7 +25,8 @@ static void emit_repeat(const struct regex_node *node, struct regex_instruction 
 {
     const struct regex_instruction *first = NULL, *end = code + node->size;
     bool is_loop = node->max == REGEX_UNBOUNDED;
-    uint32_t copies = !is_loop ? node->max : node->min > 0 ? node->min : 1;
+    uint32_t loop_copies = node->min > 0 ? node->min : 1;
+    uint32_t copies = is_loop ? loop_copies : node->max;
     int64_t size = (int64_t)node->last->size;
 
     for (uint32_t i = 0; i < copies && code < end; i++) {

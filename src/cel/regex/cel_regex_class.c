@@ -108,7 +108,11 @@ static void finish_set(const struct regex_parser *parser, struct regex_set *set,
         if (regex_set_has(set, upper) || regex_set_has(set, upper + 'a' - 'A')) {
             regex_set_add(set, upper);
             regex_set_add(set, upper + 'a' - 'A');
-            regex_set_add(set, upper == 'S' ? REGEX_LONG_S : upper == 'K' ? REGEX_KELVIN : upper);
+            if (upper == 'S') {
+                regex_set_add(set, REGEX_LONG_S);
+            } else if (upper == 'K') {
+                regex_set_add(set, REGEX_KELVIN);
+            }
         }
     }
     for (size_t i = 0; is_negated && i < sizeof set->words / sizeof set->words[0]; i++) {

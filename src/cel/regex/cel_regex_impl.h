@@ -125,7 +125,14 @@ static inline unsigned regex_member_of(uint32_t character)
     if (character < REGEX_ASCII) {
         return character;
     }
-    return character == 0x17f ? REGEX_LONG_S : character == 0x212a ? REGEX_KELVIN : REGEX_OTHERS;
+    switch (character) {
+    case 0x17f:
+        return REGEX_LONG_S;
+    case 0x212a:
+        return REGEX_KELVIN;
+    default:
+        return REGEX_OTHERS;
+    }
 }
 
 /* Parse the pattern into a tree (cel_regex_parser.c). Returns NULL if a limit is exceeded. */

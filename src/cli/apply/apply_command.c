@@ -343,6 +343,20 @@ static enum err await_health(struct command *command, struct doc *deadline)
         TEXT_OF(GET_TEXT(deadline, RollbackDeadline.metadata.name)));
 }
 
+static const char *success_message(const struct doc *deadline, struct bytes phase, bool is_unknown)
+{
+    if (text_is(phase, "Confirmed")) {
+        return "The change was confirmed, and stays.";
+    }
+    if (is_unknown) {
+        return "No workload is known to have failed.";
+    }
+    if (GET_COUNT(deadline, RollbackDeadline.spec.workloads) == 0) {
+        return "The input has no workloads, so nothing was checked.";
+    }
+    return "All workloads are healthy.";
+}
+
 /* ERR_REFUSED if the workloads have failed. */
 static enum err print_outcome(const struct doc *deadline, bool is_quiet)
 {
@@ -366,11 +380,7 @@ static enum err print_outcome(const struct doc *deadline, bool is_quiet)
         (void)fputs("\n", stderr);
     }
     if (!is_quiet) {
-        (void)puts(text_is(phase, "Confirmed") ? "The change was confirmed, and stays."
-                   : is_unknown                ? "No workload is known to have failed."
-                   : GET_COUNT(deadline, RollbackDeadline.spec.workloads) == 0
-                       ? "The input has no workloads, so nothing was checked."
-                       : "All workloads are healthy.");
+        (void)puts(success_message(deadline, phase, is_unknown));
     }
     return ERR_OK;
 }

@@ -151,16 +151,21 @@ static struct doc item_of(struct tree *tree, const struct doc *change)
     return item;
 }
 
+static const char *action_label(struct bytes action)
+{
+    if (text_is(action, "create")) {
+        return "+ create";
+    }
+    return text_is(action, "delete") ? "- delete" : "! change";
+}
+
 static void put_heading(struct comment *comment, const struct doc *change)
 {
     struct arena *arena = comment->tree.arena;
     const struct bytes action = GET_TEXT(change, PlanChange.action);
     const struct bytes rename = change_print_rename(change, arena);
 
-    put(comment, "%s ",
-        text_is(action, "create")   ? "+ create"
-        : text_is(action, "delete") ? "- delete"
-                                    : "! change");
+    put(comment, "%s ", action_label(action));
     put_start(comment,
         shown_text_make(arena,
             text_format(arena, "%.*s%s%.*s", TEXT_OF(plan_print_name(change, arena)),
@@ -195,8 +200,13 @@ static bool put_change(struct comment *comment, const struct doc *change, size_t
     for (unsigned count = 0; text_next(&rest, '\n', &line); count++) {
         const bool has_sign =
             text_begins(line, "    +") || text_begins(line, "    -") || text_begins(line, "     ");
-        const size_t skipped = has_sign ? strlen("    +") : text_begins(line, "  ") ? 2 : 0;
+        size_t skipped = 0;
 
+        if (has_sign) {
+            skipped = strlen("    +");
+        } else if (text_begins(line, "  ")) {
+            skipped = 2;
+        }
         if (count == OBJECT_LINES_MAX || comment->out->size >= size_max) {
             put(comment, "# The rest of this change is not shown.\n");
             break;
@@ -248,9 +258,13 @@ static const char *headline_of(const struct doc *answer)
     if (GET_COUNT(answer, ApplyResult.breakage) == 0 && GET_INT(answer, ApplyResult.dataLoss) > 0) {
         return "this change would destroy data";
     }
-    return text_is(verdict, "breaks") ? "this change would break something"
-           : text_is(verdict, "fine") ? "no breakage found"
-                                      : "could not tell whether this change is safe";
+    if (text_is(verdict, "breaks")) {
+        return "this change would break something";
+    }
+    if (text_is(verdict, "fine")) {
+        return "no breakage found";
+    }
+    return "could not tell whether this change is safe";
 }
 
 enum err apply_markdown_write(const struct doc *answer, struct bytes release, struct buffer *out)

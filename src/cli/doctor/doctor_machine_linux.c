@@ -131,13 +131,16 @@ static void check_kernel(const char *dir, struct doctor_finding *finding)
         return;
     }
     finding->state = DOCTOR_WARNING;
-    describe(finding, "the running kernel does not provide %s",
-        !has_namespaces ? "namespaces"
-        : netfilter < 0 ? "nftables"
-                        : "overlayfs");
-    advise(finding, !has_namespaces ? "uname -r"
-                    : netfilter < 0 ? "modprobe nf_tables"
-                                    : "modprobe overlay");
+    if (!has_namespaces) {
+        describe(finding, "the running kernel does not provide namespaces");
+        advise(finding, "uname -r");
+    } else if (netfilter < 0) {
+        describe(finding, "the running kernel does not provide nftables");
+        advise(finding, "modprobe nf_tables");
+    } else {
+        describe(finding, "the running kernel does not provide overlayfs");
+        advise(finding, "modprobe overlay");
+    }
 }
 
 static void check_cgroups(const char *dir, struct doctor_finding *finding)

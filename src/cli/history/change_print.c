@@ -131,9 +131,17 @@ static void put_line_authors(struct printer *printer, const struct doc *runs)
     put(printer, tree_count(runs) > 0 ? "\n" : "");
 }
 
+static const char *hunk_colour(struct bytes line)
+{
+    if (text_begins(line, "+")) {
+        return GREEN;
+    }
+    return text_begins(line, "-") ? RED : NULL;
+}
+
 static void put_hunk_line(struct printer *printer, struct bytes line)
 {
-    const char *colour = text_begins(line, "+") ? GREEN : text_begins(line, "-") ? RED : NULL;
+    const char *colour = hunk_colour(line);
     const uint8_t *end = line.base + line.size;
     struct bytes part;
 
@@ -173,6 +181,8 @@ static void put_values(struct printer *printer, const struct diff_field *field)
     const struct bytes before = diff_value_text(&printer->tree, field, field->before);
     const struct bytes after = diff_value_text(&printer->tree, field, field->after);
     bool has_both = field->before != NULL && field->after != NULL;
+    const char *before_mark = has_both ? " " : " - ";
+    const char *after_mark = has_both ? " → " : " + ";
     bool fits =
         field->path.size + before.size + after.size + strlen("  :  > ") <= columns_of(printer);
 
@@ -182,13 +192,27 @@ static void put_values(struct printer *printer, const struct diff_field *field)
     }
     put(printer, field->is_order ? " order" : "");
     if (field->before != NULL) {
-        put(printer, !fits ? "\n" HUNK_INDENT "- " : has_both ? " " : " - ");
+        put(printer, fits ? before_mark : "\n" HUNK_INDENT "- ");
         put_text(printer, RED, before);
     }
     if (field->after != NULL) {
-        put(printer, !fits ? "\n" HUNK_INDENT "+ " : has_both ? " → " : " + ");
+        put(printer, fits ? after_mark : "\n" HUNK_INDENT "+ ");
         put_text(printer, GREEN, after);
     }
+}
+
+static const char *summary_prefix(const struct diff_field *field)
+{
+    if (field->is_order) {
+        return " order, ";
+    }
+    if (field->before == NULL) {
+        return " new, ";
+    }
+    if (field->after == NULL) {
+        return " deleted, ";
+    }
+    return " ";
 }
 
 static void put_field(struct printer *printer, const struct doc *item)
@@ -205,10 +229,7 @@ static void put_field(struct printer *printer, const struct doc *item)
     if (tree_count(hunks) == 0) {
         put_values(printer, &field);
     } else {
-        put(printer, field.is_order         ? " order, "
-                     : field.before == NULL ? " new, "
-                     : field.after == NULL  ? " deleted, "
-                                            : " ");
+        put(printer, summary_prefix(&field));
         put_text(printer, NULL, GET_TEXT(item, FieldChange.summary));
     }
     put(printer, "\n");
@@ -259,12 +280,13 @@ enum err change_print_item(
     FOR_EACH (field, &fields) {
         const struct doc *who = HAS(field, FieldChange.who) ? GET(field, FieldChange.who) : creator;
 
-        put_author(&printer,
-            HAS(GET_FIRST(field, FieldChange.hunks), Hunk.authors)
-                ? bytes_of_string("several revisions")
-            : who != NULL ? author_of(&printer, who)
-                          : bytes_of_string("unknown author"),
-            &author);
+        if (HAS(GET_FIRST(field, FieldChange.hunks), Hunk.authors)) {
+            put_author(&printer, bytes_of_string("several revisions"), &author);
+        } else if (who != NULL) {
+            put_author(&printer, author_of(&printer, who), &author);
+        } else {
+            put_author(&printer, bytes_of_string("unknown author"), &author);
+        }
         put_field(&printer, field);
     }
     return printer.tree.err;

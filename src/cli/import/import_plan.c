@@ -371,7 +371,10 @@ static int compare_items(const void *first, const void *second)
     if (a->group != b->group) {
         return a->group < b->group ? -1 : 1; /* Keep the order in which the source listed them. */
     }
-    return a->depth != b->depth ? (a->depth < b->depth ? -1 : 1) : (a > b) - (a < b);
+    if (a->depth != b->depth) {
+        return a->depth < b->depth ? -1 : 1;
+    }
+    return (a > b) - (a < b);
 }
 
 static uint32_t end_of_group(const struct import_plan *plan, uint32_t first, size_t *out_size)

@@ -171,8 +171,13 @@ static void write_line(
 
     for (unsigned i = 0; text_next(&line, '\t', &cell); i++) {
         unsigned width = width_of(cell), column = table->widths[i];
-        const char *colour = is_first ? BOLD : i == 0 && line.size > 0 ? CYAN : NULL;
+        const char *colour = NULL;
 
+        if (is_first) {
+            colour = BOLD;
+        } else if (i == 0 && line.size > 0) {
+            colour = CYAN;
+        }
         if (i > 0 && line.size == 0 && layout->style.columns > 0) {
             make_room(
                 layout, column < WRAPPED_MIN && width <= column ? column : WRAPPED_MIN, INDENT);

@@ -24,15 +24,30 @@ static const char *first_of(const char *flag, const char *variable, const char *
     return NULL;
 }
 
+static const char *first_s3_flag(const struct arguments *arguments)
+{
+    if (arguments->backup_s3_endpoint != NULL) {
+        return "endpoint";
+    }
+    if (arguments->backup_s3_region != NULL) {
+        return "region";
+    }
+    if (arguments->backup_s3_endpoint_ca != NULL) {
+        return "endpoint-ca";
+    }
+    if (arguments->backup_s3_credentials != NULL) {
+        return "credentials";
+    }
+    if (arguments->backup_s3_sse != NULL) {
+        return "sse";
+    }
+    return NULL;
+}
+
 enum err backup_flags_store(const struct arguments *arguments, const char *url,
     struct backup_store_options *out_options, struct error *error)
 {
-    const char *given = arguments->backup_s3_endpoint != NULL      ? "endpoint"
-                        : arguments->backup_s3_region != NULL      ? "region"
-                        : arguments->backup_s3_endpoint_ca != NULL ? "endpoint-ca"
-                        : arguments->backup_s3_credentials != NULL ? "credentials"
-                        : arguments->backup_s3_sse != NULL         ? "sse"
-                                                                   : NULL;
+    const char *given = first_s3_flag(arguments);
 
     if (given != NULL && (url == NULL || !backup_store_is_s3(url))) {
         return error_set(

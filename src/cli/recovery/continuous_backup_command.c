@@ -22,9 +22,14 @@ static enum exit_code finish(const char *words, enum err err, const struct error
         return EXIT_CODE_OK;
     }
     fprintf(stderr, "reckon %s: %s\n", words, error->code != ERR_OK ? error->text : err_text(err));
-    return err == ERR_CORRUPT   ? EXIT_CODE_DAMAGED
-           : err == ERR_INVALID ? EXIT_CODE_USAGE
-                                : EXIT_CODE_FAILED;
+    switch (err) {
+    case ERR_CORRUPT:
+        return EXIT_CODE_DAMAGED;
+    case ERR_INVALID:
+        return EXIT_CODE_USAGE;
+    default:
+        return EXIT_CODE_FAILED;
+    }
 }
 
 static enum err print_key(const char *data, struct error *error)

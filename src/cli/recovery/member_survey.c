@@ -74,9 +74,10 @@ static const char *name_state(const struct replica_status *status,
 
 static const char *name_history(const struct status_record *own)
 {
-    return own->replica.repair.is_damaged      ? "damaged"
-           : own->replica.repair.lacks_history ? "fetching"
-                                               : "complete";
+    if (own->replica.repair.is_damaged) {
+        return "damaged";
+    }
+    return own->replica.repair.lacks_history ? "fetching" : "complete";
 }
 
 /* NULL if it is not known. A member that is too sick to answer may still have told its peers. */
@@ -146,11 +147,15 @@ enum err member_survey_print(
     for (uint32_t i = 0; i < status->members_count; i++) {
         const struct replica_member *member = &status->members[i];
         struct status_record record;
-        const struct status_record *own = member->id == status->id               ? asked
-                                          : ask_member(console, member, &record) ? &record
-                                                                                 : NULL;
-        const char *state = name_state(status, member, own, is_json);
+        const struct status_record *own = NULL;
+        const char *state;
 
+        if (member->id == status->id) {
+            own = asked;
+        } else if (ask_member(console, member, &record)) {
+            own = &record;
+        }
+        state = name_state(status, member, own, is_json);
         if (is_json) {
             print_json(member, state, own);
         } else {

@@ -60,9 +60,13 @@ static enum err make_certificates(const struct new_cluster_options *cluster, con
         .address = cluster->address};
 
     authority_init(&authority, identity->cluster_id);
-    TRY(cluster->keeps_ca          ? authority_load(env, dir, &authority, error)
-        : cluster->pki_dir != NULL ? adopted_keys_load(env, cluster->pki_dir, &authority, error)
-                                   : authority_make(env, &authority, error));
+    if (cluster->keeps_ca) {
+        TRY(authority_load(env, dir, &authority, error));
+    } else if (cluster->pki_dir != NULL) {
+        TRY(adopted_keys_load(env, cluster->pki_dir, &authority, error));
+    } else {
+        TRY(authority_make(env, &authority, error));
+    }
     if (!cluster->keeps_ca) {
         TRY(authority_save(env, dir, &authority, error));
     }

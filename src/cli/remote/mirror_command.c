@@ -206,6 +206,14 @@ static struct bytes describe_state(const struct doc *status, struct arena *arena
                      (long long)GET_INT(status, MirrorStatus.delaySeconds));
 }
 
+static const char *describe_secrets(const struct doc *status)
+{
+    if (GET_BOOL(status, MirrorStatus.withoutSecrets)) {
+        return "not recorded";
+    }
+    return GET_BOOL(status, MirrorStatus.secrets) ? "with values" : "without values";
+}
+
 static enum err write_status(const struct doc *status, struct arena *arena, struct buffer *out)
 {
     AUTO(text_table_deinit) struct text_table table = {0};
@@ -237,10 +245,7 @@ static enum err write_status(const struct doc *status, struct arena *arena, stru
                 (long long)GET_INT(events, MirrorAuditCounts.unreadable),
                 (long long)GET_INT(events, MirrorAuditCounts.unmatched)));
     }
-    add_line(&table, "Secrets:",
-        bytes_of_string(GET_BOOL(status, MirrorStatus.withoutSecrets) ? "not recorded"
-                        : GET_BOOL(status, MirrorStatus.secrets)      ? "with values"
-                                                                      : "without values"));
+    add_line(&table, "Secrets:", bytes_of_string(describe_secrets(status)));
     FOR_EACH (gap, gaps) {
         add_line(&table, "Gap:", describe_gap(gap, arena));
     }

@@ -52,6 +52,11 @@ static bool is_secure(const struct remote *remote)
     return strncmp(remote->server, "https://", strlen("https://")) == 0;
 }
 
+static const char *default_port(const struct remote *remote)
+{
+    return is_secure(remote) ? ":443" : ":80";
+}
+
 static enum err split_url(struct remote *remote, struct error *error)
 {
     const char *authority = strstr(remote->server, "://") + strlen("://");
@@ -69,9 +74,7 @@ static enum err split_url(struct remote *remote, struct error *error)
     (void)snprintf(remote->prefix, URL_MAX, "%.*s", (int)prefix_size, authority + size);
     (void)snprintf(remote->authority, ENV_ADDRESS_MAX, "%.*s", (int)size, authority);
     (void)snprintf(remote->address, ENV_ADDRESS_MAX, "%.*s%s", (int)size, authority,
-        has_port            ? ""
-        : is_secure(remote) ? ":443"
-                            : ":80");
+        has_port ? "" : default_port(remote));
     return env_address_split(remote->address, remote->host, &port, error);
 }
 

@@ -130,6 +130,17 @@ static enum err print_plan(const struct service *service, bool is_confined, stru
     return server_user_transfer(&service->server, options, NULL, error);
 }
 
+static void print_switched(const struct service *service, const char *user)
+{
+    if (service->server.was_active) {
+        printf("the server was restarted, and runs as %s\n", user);
+    } else if (service->server.was_starting) {
+        printf("the server was not ready, and systemd is starting it as %s\n", user);
+    } else {
+        printf("the server is stopped, and will run as %s\n", user);
+    }
+}
+
 static enum err switch_user(
     const struct arguments *arguments, bool is_confined, struct error *error)
 {
@@ -157,11 +168,7 @@ static enum err switch_user(
     if (apply(&service, is_confined, true, error) != ERR_OK) {
         return go_back(&service, was_confined, error);
     }
-    printf(service.server.was_active ? "the server was restarted, and runs as %s\n"
-           : service.server.was_starting
-               ? "the server was not ready, and systemd is starting it as %s\n"
-               : "the server is stopped, and will run as %s\n",
-        is_confined ? SERVER_USER : "root");
+    print_switched(&service, is_confined ? SERVER_USER : "root");
     return ERR_OK;
 }
 

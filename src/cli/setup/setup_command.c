@@ -258,7 +258,14 @@ static enum exit_code finish(const char *words, enum err err, const struct error
         fprintf(
             stderr, "reckon %s: %s\n", words, error->code != ERR_OK ? error->text : err_text(err));
     }
-    return err == ERR_OK ? EXIT_CODE_OK : err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
+    switch (err) {
+    case ERR_OK:
+        return EXIT_CODE_OK;
+    case ERR_CORRUPT:
+        return EXIT_CODE_DAMAGED;
+    default:
+        return EXIT_CODE_FAILED;
+    }
 }
 
 /* -- reckon init ------------------------------------------------------------------------------- */

@@ -52,10 +52,15 @@ static bool take_day(struct bytes *rest, struct typed *typed)
 {
     struct tm *fields = &typed->fields;
 
-    typed->day = take(rest, "today")                      ? DAY_TODAY
-                 : take(rest, "yesterday")                ? DAY_YESTERDAY
-                 : take_digits(rest, 4, &fields->tm_year) ? DAY_DATE
-                                                          : DAY_MISSING;
+    if (take(rest, "today")) {
+        typed->day = DAY_TODAY;
+    } else if (take(rest, "yesterday")) {
+        typed->day = DAY_YESTERDAY;
+    } else if (take_digits(rest, 4, &fields->tm_year)) {
+        typed->day = DAY_DATE;
+    } else {
+        typed->day = DAY_MISSING;
+    }
     if (typed->day != DAY_DATE) {
         return true;
     }

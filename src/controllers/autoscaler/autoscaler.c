@@ -244,11 +244,15 @@ static bool classify_pods(
                         read_usage(resource, &measured, &pods[i].used, &window_ms);
         struct doc pod;
 
-        pods[i].part = is_pending(object) ? AUTOSCALER_UNREADY
-                       : !is_known        ? AUTOSCALER_MISSING
-                       : is_unready(scaling, resource, object, measurement.taken_ms, window_ms)
-                           ? AUTOSCALER_UNREADY
-                           : AUTOSCALER_COUNTS;
+        if (is_pending(object)) {
+            pods[i].part = AUTOSCALER_UNREADY;
+        } else if (!is_known) {
+            pods[i].part = AUTOSCALER_MISSING;
+        } else if (is_unready(scaling, resource, object, measurement.taken_ms, window_ms)) {
+            pods[i].part = AUTOSCALER_UNREADY;
+        } else {
+            pods[i].part = AUTOSCALER_COUNTS;
+        }
         if (!resource->target.is_percent || object_doc_of(object, builtin_kind(KIND_POD), 0,
                                                 scaling->input->arena, &pod) != ERR_OK) {
             continue;
@@ -591,13 +595,16 @@ static enum err apply_decision(struct scaling *scaling, struct autoscaler_memory
         add_condition(scaling, "AbleToScale", true, "SucceededRescale",
             tree_format(tree, "the HPA controller was able to update the target scale to %lld",
                 (long long)decision->replicas));
-        message = why != NULL ? tree_format(tree, "New size: %lld; reason: %s",
-                                    (long long)decision->replicas, why)
-                  : change > 0
-                      ? tree_format(tree, "New size: %lld; reason: %.*s above target",
-                            (long long)decision->replicas, TEXT_OF(scaling->cause))
-                      : tree_format(tree, "New size: %lld; reason: All metrics below target",
-                            (long long)decision->replicas);
+        if (why != NULL) {
+            message =
+                tree_format(tree, "New size: %lld; reason: %s", (long long)decision->replicas, why);
+        } else if (change > 0) {
+            message = tree_format(tree, "New size: %lld; reason: %.*s above target",
+                (long long)decision->replicas, TEXT_OF(scaling->cause));
+        } else {
+            message = tree_format(tree, "New size: %lld; reason: All metrics below target",
+                (long long)decision->replicas);
+        }
         record_event(scaling, false, "SuccessfulRescale", doc_bytes(&message));
     } else if (decision->stabilized != NULL) {
         add_condition(scaling, "AbleToScale", true, decision->stabilized,

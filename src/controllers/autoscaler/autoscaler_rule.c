@@ -66,9 +66,13 @@ static void assume(struct autoscaler_pod *pods, uint32_t count,
         if (pods[i].part == AUTOSCALER_COUNTS) {
             continue;
         }
-        pods[i].used = is_growing           ? 0
-                       : target->is_percent ? pods[i].requested * percent / PERCENT
-                                            : target->value;
+        if (is_growing) {
+            pods[i].used = 0;
+        } else if (target->is_percent) {
+            pods[i].used = pods[i].requested * percent / PERCENT;
+        } else {
+            pods[i].used = target->value;
+        }
     }
 }
 
@@ -302,7 +306,10 @@ static int64_t stabilize(const struct autoscaler_memory *memory,
         up = past->at_s > up_s && past->replicas < up ? past->replicas : up;
         down = past->at_s > down_s && past->replicas > down ? past->replicas : down;
     }
-    return current < up ? up : current > down ? down : current;
+    if (current < up) {
+        return up;
+    }
+    return current > down ? down : current;
 }
 
 /* Return the replica count before the scale events of the last `period_s` seconds. */
@@ -352,7 +359,10 @@ static int64_t find_limit(const struct autoscaler_memory *memory,
         limit = i == 0 || (is_up != is_min_policy ? one > limit : one < limit) ? one : limit;
     }
     /* A limit never reverses scaling that has already happened. */
-    return is_up ? (limit < current ? current : limit) : (limit > current ? current : limit);
+    if (is_up) {
+        return limit < current ? current : limit;
+    }
+    return limit > current ? current : limit;
 }
 
 struct autoscaler_decision autoscaler_rule_decide(struct autoscaler_memory *memory,
@@ -371,9 +381,11 @@ struct autoscaler_decision autoscaler_rule_decide(struct autoscaler_memory *memo
     forget(memory, limits->now_s - retention_of(limits->behavior));
     compact(memory);
     decision = (struct autoscaler_decision){.replicas = stabilize(memory, limits, current, wanted)};
-    decision.stabilized = decision.replicas > wanted   ? "ScaleDownStabilized"
-                          : decision.replicas < wanted ? "ScaleUpStabilized"
-                                                       : NULL;
+    if (decision.replicas > wanted) {
+        decision.stabilized = "ScaleDownStabilized";
+    } else if (decision.replicas < wanted) {
+        decision.stabilized = "ScaleUpStabilized";
+    }
     limit = find_limit(memory, limits, current, decision.replicas > current);
     if (decision.replicas > current && decision.replicas > limit) {
         decision.replicas = limit;

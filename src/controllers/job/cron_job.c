@@ -114,8 +114,10 @@ static int compare_children(const void *left, const void *right)
 {
     const struct child *a = left, *b = right;
 
-    return a->started != b->started ? (a->started < b->started ? -1 : 1)
-                                    : bytes_compare(a->name, b->name);
+    if (a->started != b->started) {
+        return a->started < b->started ? -1 : 1;
+    }
+    return bytes_compare(a->name, b->name);
 }
 
 static enum err find_children(struct visit *visit, const struct object *object)

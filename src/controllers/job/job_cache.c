@@ -47,7 +47,10 @@ static enum table table_of(const struct job_pass *pass, const struct job_pod *po
         return UNSETTLED;
     }
     if (pod->is_succeeded || pod->is_failed) {
-        return pod->is_tracked ? UNSETTLED : pod->is_succeeded ? SUCCEEDED : FAILED;
+        if (pod->is_tracked) {
+            return UNSETTLED;
+        }
+        return pod->is_succeeded ? SUCCEEDED : FAILED;
     }
     if (pass->is_indexed && pod->index == JOB_NO_INDEX) {
         return UNSETTLED;

@@ -64,7 +64,10 @@ static int64_t end_of(struct job_pass *pass, const struct job_pod *pod)
             lookup_seconds(GET_TEXT(container, ContainerStatus.state.terminated.finishedAt));
         last = end > last ? end : last;
     }
-    return last > 0 ? last : facts->ready_since > 0 ? facts->ready_since : facts->created;
+    if (last > 0) {
+        return last;
+    }
+    return facts->ready_since > 0 ? facts->ready_since : facts->created;
 }
 
 static int64_t count_restarts(struct job_pass *pass, const struct job_pod *pod)

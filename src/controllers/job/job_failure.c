@@ -59,10 +59,16 @@ static enum job_action action_of(const struct doc *rule)
 {
     struct bytes action = GET_TEXT(rule, PodFailurePolicyRule.action);
 
-    return text_is(action, "FailJob")     ? JOB_ACTION_FAIL_JOB
-           : text_is(action, "FailIndex") ? JOB_ACTION_FAIL_INDEX
-           : text_is(action, "Ignore")    ? JOB_ACTION_IGNORE
-                                          : JOB_ACTION_COUNT;
+    if (text_is(action, "FailJob")) {
+        return JOB_ACTION_FAIL_JOB;
+    }
+    if (text_is(action, "FailIndex")) {
+        return JOB_ACTION_FAIL_INDEX;
+    }
+    if (text_is(action, "Ignore")) {
+        return JOB_ACTION_IGNORE;
+    }
+    return JOB_ACTION_COUNT;
 }
 
 static struct bytes explain(struct tree *tree, const struct doc *pod, uint32_t rule,

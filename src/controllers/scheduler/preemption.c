@@ -270,13 +270,32 @@ static void reprieve(
     }
 }
 
+static bool is_preferred(const struct candidate *found, const struct candidate *best)
+{
+    if (best->node == PLACEMENT_NOWHERE) {
+        return true;
+    }
+    if (found->broken != best->broken) {
+        return found->broken < best->broken;
+    }
+    if (found->highest != best->highest) {
+        return found->highest < best->highest;
+    }
+    if (found->sum != best->sum) {
+        return found->sum < best->sum;
+    }
+    if (found->count != best->count) {
+        return found->count < best->count;
+    }
+    return found->started > best->started;
+}
+
 /* Replace `best` if the victims on this node are a better choice. */
 static enum err compare(struct preemption *preemption, uint32_t node, const struct lower_pod *pods,
     uint32_t count, struct candidate *best)
 {
     struct arena *arena = preemption->search->placement->arena;
     struct candidate found = {.node = node, .highest = INT64_MIN};
-    bool is_better;
 
     for (uint32_t i = 0; i < count; i++) {
         if (pods[i].is_removed) {
@@ -288,17 +307,11 @@ static enum err compare(struct preemption *preemption, uint32_t node, const stru
             found.sum += (uint64_t)(pods[i].pod.priority - INT32_MIN);
         }
     }
-    is_better = best->node == PLACEMENT_NOWHERE  ? true
-                : found.broken != best->broken   ? found.broken < best->broken
-                : found.highest != best->highest ? found.highest < best->highest
-                : found.sum != best->sum         ? found.sum < best->sum
-                : found.count != best->count     ? found.count < best->count
-                                                 : found.started > best->started;
     if (found.count == 0 || found.count > PREEMPTION_VICTIMS_MAX) {
         return ERR_OK;
     }
     preemption->candidates++;
-    if (!is_better) {
+    if (!is_preferred(&found, best)) {
         return ERR_OK;
     }
     found.pods = arena_alloc_array(arena, found.count, sizeof *found.pods);

@@ -17,10 +17,10 @@ static void read_pair(
     out_values[0] = out_values[1] = bytes_of(NULL, 0);
     for (uint32_t i = 0; i < count && reader->err == ERR_OK; i++) {
         struct bytes key = pack_read_str(reader, SIZE_MAX);
-        int at = text_is(key, first) ? 0 : text_is(key, second) ? 1 : 2;
+        bool is_first = text_is(key, first);
 
-        if (at < 2 && pack_reader_next(reader) == PACK_STR) {
-            out_values[at] = pack_read_str(reader, SIZE_MAX);
+        if ((is_first || text_is(key, second)) && pack_reader_next(reader) == PACK_STR) {
+            out_values[is_first ? 0 : 1] = pack_read_str(reader, SIZE_MAX);
         } else {
             pack_read_skip(reader);
         }

@@ -88,7 +88,10 @@ void statefulset_members_mark_claim(const struct change *change, struct reactor_
 
 static uint64_t clamp(int64_t number)
 {
-    return (uint64_t)(number < 0 ? 0 : number < ORDINALS_END ? number : ORDINALS_END);
+    if (number < 0) {
+        return 0;
+    }
+    return (uint64_t)(number < ORDINALS_END ? number : ORDINALS_END);
 }
 
 /* Turn the entries of the ordinals [from, to) into marks. */

@@ -41,9 +41,10 @@ static enum volume_claim_phase phase_of(const struct doc *doc, struct bytes volu
 {
     struct bytes phase = GET_TEXT(doc, PersistentVolumeClaim.status.phase);
 
-    return text_is(phase, "Lost")                       ? VOLUME_CLAIM_LOST
-           : volume.size > 0 && text_is(phase, "Bound") ? VOLUME_CLAIM_BOUND
-                                                        : VOLUME_CLAIM_OPEN;
+    if (text_is(phase, "Lost")) {
+        return VOLUME_CLAIM_LOST;
+    }
+    return volume.size > 0 && text_is(phase, "Bound") ? VOLUME_CLAIM_BOUND : VOLUME_CLAIM_OPEN;
 }
 
 enum err volume_claim_read(const struct view *view, struct bytes namespace, struct bytes name,
@@ -85,18 +86,23 @@ bool volume_claim_is_local(const struct volume_claim *claim)
 
 const char *volume_claim_refusal(const struct volume_claim *claim)
 {
-    return TEXT_IS(claim->spec, PersistentVolumeClaimSpec.volumeMode, "Block")
-               ? "the local provisioner does not support volumeMode Block"
-           : HAS(claim->spec, PersistentVolumeClaimSpec.selector)
-               ? "the local provisioner does not support claims with a selector"
-           : HAS(claim->spec, PersistentVolumeClaimSpec.dataSource) ||
-                   HAS(claim->spec, PersistentVolumeClaimSpec.dataSourceRef)
-               ? "the local provisioner does not support dataSource or dataSourceRef"
-           : GET_COUNT(&claim->of_class, StorageClass.parameters) > 0
-               ? "the local provisioner does not support StorageClass parameters"
-           : GET_COUNT(&claim->of_class, StorageClass.mountOptions) > 0
-               ? "the local provisioner does not support mountOptions"
-               : NULL;
+    if (TEXT_IS(claim->spec, PersistentVolumeClaimSpec.volumeMode, "Block")) {
+        return "the local provisioner does not support volumeMode Block";
+    }
+    if (HAS(claim->spec, PersistentVolumeClaimSpec.selector)) {
+        return "the local provisioner does not support claims with a selector";
+    }
+    if (HAS(claim->spec, PersistentVolumeClaimSpec.dataSource) ||
+        HAS(claim->spec, PersistentVolumeClaimSpec.dataSourceRef)) {
+        return "the local provisioner does not support dataSource or dataSourceRef";
+    }
+    if (GET_COUNT(&claim->of_class, StorageClass.parameters) > 0) {
+        return "the local provisioner does not support StorageClass parameters";
+    }
+    if (GET_COUNT(&claim->of_class, StorageClass.mountOptions) > 0) {
+        return "the local provisioner does not support mountOptions";
+    }
+    return NULL;
 }
 
 bool volume_claim_is_single_pod(const struct volume_claim *claim)
@@ -238,9 +244,10 @@ static int by_merit(const void *left, const void *right)
     const struct volume_claim_offer *a = left, *b = right;
     int order = quantity_compare(&a->size, &b->size);
 
-    return a->is_meant != b->is_meant ? (a->is_meant ? -1 : 1)
-           : order != 0               ? order
-                                      : bytes_compare(a->name, b->name);
+    if (a->is_meant != b->is_meant) {
+        return a->is_meant ? -1 : 1;
+    }
+    return order != 0 ? order : bytes_compare(a->name, b->name);
 }
 
 /* ERR_INVALID if the volume does not match the claim. */

@@ -415,9 +415,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (pass.claim.phase == VOLUME_CLAIM_MISSING) {
         return ERR_OK;
     }
-    return pass.claim.is_going                     ? remove_finalizer(&pass)
-           : pass.claim.phase == VOLUME_CLAIM_OPEN ? find_volume(&pass)
-                                                   : sync_bound(&pass);
+    if (pass.claim.is_going) {
+        return remove_finalizer(&pass);
+    }
+    return pass.claim.phase == VOLUME_CLAIM_OPEN ? find_volume(&pass) : sync_bound(&pass);
 }
 
 const struct reactor volume_claims_reactor = {.name = "persistent-volume-binder",

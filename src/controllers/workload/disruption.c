@@ -354,13 +354,20 @@ static void resolve(const struct tally *tally, int64_t *out_expected, int64_t *o
     const struct doc *available = GET(&tally->doc, PodDisruptionBudget.spec.minAvailable);
     const struct doc *missing = GET(&tally->doc, PodDisruptionBudget.spec.maxUnavailable);
 
-    *out_expected = missing != NULL || (available != NULL && available->type == DOC_STRING)
-                        ? tally->owner_replicas
-                    : available != NULL ? tally->pods
-                                        : 0;
-    *out_desired = missing != NULL     ? *out_expected - share_of(missing, *out_expected)
-                   : available != NULL ? share_of(available, *out_expected)
-                                       : 0;
+    if (missing != NULL || (available != NULL && available->type == DOC_STRING)) {
+        *out_expected = tally->owner_replicas;
+    } else if (available != NULL) {
+        *out_expected = tally->pods;
+    } else {
+        *out_expected = 0;
+    }
+    if (missing != NULL) {
+        *out_desired = *out_expected - share_of(missing, *out_expected);
+    } else if (available != NULL) {
+        *out_desired = share_of(available, *out_expected);
+    } else {
+        *out_desired = 0;
+    }
     *out_desired = *out_desired < 0 ? 0 : *out_desired;
 }
 

@@ -76,8 +76,10 @@ static int compare_revisions(const void *left, const void *right)
 {
     const struct template_revision *a = left, *b = right;
 
-    return a->number != b->number ? (a->number < b->number ? -1 : 1)
-                                  : bytes_compare(a->name, b->name);
+    if (a->number != b->number) {
+        return a->number < b->number ? -1 : 1;
+    }
+    return bytes_compare(a->name, b->name);
 }
 
 static void read_revision(struct template_revision *revision)

@@ -290,10 +290,13 @@ static enum err add_objects(struct tree *tree, const struct change *change,
         OBJECT_DOC_TYPED | OBJECT_DOC_AS_WRITTEN, tree->arena, &object));
     TRY(derive_request(tree, change, kind, &object, draft));
     if (draft->verdict.level == AUDIT_REQUEST_RESPONSE) {
-        draft->response_object =
-            HAS(&draft->status, Status.details)   ? typed_status(tree, &draft->status)
-            : draft->verdict.omits_managed_fields ? without_metadata(tree, &object, managed)
-                                                  : object;
+        if (HAS(&draft->status, Status.details)) {
+            draft->response_object = typed_status(tree, &draft->status);
+        } else if (draft->verdict.omits_managed_fields) {
+            draft->response_object = without_metadata(tree, &object, managed);
+        } else {
+            draft->response_object = object;
+        }
     }
     if (secret_has(kind)) {
         redact_secret(tree, &draft->request_object);

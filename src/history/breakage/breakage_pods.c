@@ -119,9 +119,14 @@ static void add_claims(struct tree *tree, const struct object *workload, struct 
 
 static const struct schema_kind *owner_of(const struct breakage_workload *workload)
 {
-    return builtin_kind(workload->kind == KIND_DEPLOYMENT ? KIND_REPLICA_SET
-                        : workload->kind == KIND_CRON_JOB ? KIND_JOB
-                                                          : workload->kind);
+    switch (workload->kind) {
+    case KIND_DEPLOYMENT:
+        return builtin_kind(KIND_REPLICA_SET);
+    case KIND_CRON_JOB:
+        return builtin_kind(KIND_JOB);
+    default:
+        return builtin_kind(workload->kind);
+    }
 }
 
 /* Some policies refuse pods that have no controller. */

@@ -221,12 +221,18 @@ void breakage_check_ingress(struct breakage_state *state, const struct object *i
 
 /* -- The Gateway API --------------------------------------------------------------------------- */
 
+static const char *referrer_kind(struct bytes resource)
+{
+    if (text_is(resource, "gateways")) {
+        return "Gateway";
+    }
+    return text_is(resource, "grpcroutes") ? "GRPCRoute" : "HTTPRoute";
+}
+
 /* Whether a ReferenceGrant's `spec` lets the subject refer to `target`, a Service or Secret. */
 static bool grants(const struct doc *spec, struct object_key subject, struct object_key target)
 {
-    const char *from_kind = text_is(subject.resource, "gateways")     ? "Gateway"
-                            : text_is(subject.resource, "grpcroutes") ? "GRPCRoute"
-                                                                      : "HTTPRoute";
+    const char *from_kind = referrer_kind(subject.resource);
     const char *to_kind = text_is(target.resource, "secrets") ? "Secret" : "Service";
     bool has_subject = false, has_target = false;
 

@@ -78,9 +78,10 @@ const char *const *diff_shape_keys(const struct field_shape *shape)
 /* Most keys are strings. Any other key is written as JSON. */
 static struct bytes name_of(struct tree *tree, const struct doc *value)
 {
-    return value == NULL               ? bytes_of(NULL, 0)
-           : value->type == DOC_STRING ? doc_bytes(value)
-                                       : places_key(tree, value);
+    if (value == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    return value->type == DOC_STRING ? doc_bytes(value) : places_key(tree, value);
 }
 
 /* A key that is missing counts as its default. */

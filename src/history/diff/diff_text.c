@@ -328,7 +328,10 @@ static const struct doc *read_value(
     const struct doc *value = doc_get(field, bytes_of_string(name));
     const struct doc *size = GET(value, SecretSize.bytes);
 
-    return !result->is_hidden ? value : size != NULL && size->type == DOC_INT ? size : NULL;
+    if (!result->is_hidden) {
+        return value;
+    }
+    return size != NULL && size->type == DOC_INT ? size : NULL;
 }
 
 bool diff_read_field(const struct doc *item, struct diff_field *out_field)

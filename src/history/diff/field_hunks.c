@@ -56,6 +56,14 @@ const char *field_hunks_unit(const struct field_hunks *hunks)
     return hunks->before.are_items && hunks->after.are_items ? "item" : "line";
 }
 
+static const char *summary_verb(bool is_in_place, bool has_additions)
+{
+    if (is_in_place) {
+        return "changed";
+    }
+    return has_additions ? "added" : "removed";
+}
+
 struct doc field_hunks_summary(struct tree *tree, const struct field_hunks *hunks)
 {
     const struct sequence_diff *changes = &hunks->diff.changes;
@@ -70,10 +78,8 @@ struct doc field_hunks_summary(struct tree *tree, const struct field_hunks *hunk
         return tree_format(
             tree, "%u %s%s added, %u removed", count, unit, plural, changes->removed);
     }
-    return tree_format(tree, "%u %s%s %s", count, unit, plural,
-        is_in_place          ? "changed"
-        : changes->added > 0 ? "added"
-                             : "removed");
+    return tree_format(
+        tree, "%u %s%s %s", count, unit, plural, summary_verb(is_in_place, changes->added > 0));
 }
 
 static struct doc describe_hunk(

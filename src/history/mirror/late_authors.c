@@ -96,6 +96,17 @@ static bool read_writes(struct bytes text, struct mirror_audit_change *out)
     return own < out->count;
 }
 
+static enum mirror_audit_type write_type(const struct past_change *change)
+{
+    if (change->before == NULL) {
+        return MIRROR_AUDIT_CREATE;
+    }
+    if (text_is(change->origin->request.verb, "delete")) {
+        return MIRROR_AUDIT_DELETE;
+    }
+    return MIRROR_AUDIT_UPDATE;
+}
+
 /* Before 0.9.0, the annotation had only the arrival time. */
 static struct mirror_audit_write write_of_arrival(
     const struct past_change *change, uint64_t seen_ms)
@@ -107,9 +118,7 @@ static struct mirror_audit_write write_of_arrival(
         .to_ms =
             (seen_ms != 0 ? seen_ms : change->header->time_ms) + ARRIVAL_MS - MIRROR_AUDIT_SKEW_MS,
         .manager = has_manager ? mirror_audit_hash_manager(actor->user) : 0,
-        .type = change->before == NULL                            ? MIRROR_AUDIT_CREATE
-                : text_is(change->origin->request.verb, "delete") ? MIRROR_AUDIT_DELETE
-                                                                  : MIRROR_AUDIT_UPDATE,
+        .type = write_type(change),
         .part = text_is(change->origin->request.subresource, "status") ? MIRROR_AUDIT_STATUS
                                                                        : MIRROR_AUDIT_NOT_STATUS};
 }

@@ -99,6 +99,14 @@ static struct bytes store(uint8_t **at, struct bytes text)
     return copy;
 }
 
+static enum mirror_audit_type type_named(struct bytes change)
+{
+    if (text_is(change, "create")) {
+        return MIRROR_AUDIT_CREATE;
+    }
+    return text_is(change, "delete") ? MIRROR_AUDIT_DELETE : MIRROR_AUDIT_UPDATE;
+}
+
 static enum err add(struct mirror_audit *audit, const struct doc *doc, uint64_t now_ms)
 {
     AUTO(buffer_deinit) struct buffer packed = {.size_max = RECORD_MAX};
@@ -127,9 +135,7 @@ static enum err add(struct mirror_audit *audit, const struct doc *doc, uint64_t 
         .may_create = tree_is_true(doc, "mayCreate"),
         .start_ms = (uint64_t)tree_int(doc, "start"),
         .manager = mirror_audit_hash_manager(tree_text(doc, "manager")),
-        .type = text_is(change, "create")   ? MIRROR_AUDIT_CREATE
-                : text_is(change, "delete") ? MIRROR_AUDIT_DELETE
-                                            : MIRROR_AUDIT_UPDATE,
+        .type = type_named(change),
         .is_status = text_is(tree_text(doc, "subresource"), "status"),
         .is_expected = mirror_audit_is_expected(doc),
         .size = size};
@@ -211,7 +217,8 @@ uint64_t mirror_audit_delay_ms(const struct mirror_audit *audit)
         audit->late_ms[0] > audit->late_ms[1] ? audit->late_ms[0] : audit->late_ms[1];
     uint64_t delay_ms = (late_ms + MARGIN_MS + 999) / 1000 * 1000;
 
-    return delay_ms < MIRROR_AUDIT_DELAY_MIN_MS   ? MIRROR_AUDIT_DELAY_MIN_MS
-           : delay_ms > MIRROR_AUDIT_DELAY_MAX_MS ? MIRROR_AUDIT_DELAY_MAX_MS
-                                                  : delay_ms;
+    if (delay_ms < MIRROR_AUDIT_DELAY_MIN_MS) {
+        return MIRROR_AUDIT_DELAY_MIN_MS;
+    }
+    return delay_ms > MIRROR_AUDIT_DELAY_MAX_MS ? MIRROR_AUDIT_DELAY_MAX_MS : delay_ms;
 }

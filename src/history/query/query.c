@@ -412,6 +412,20 @@ static bool is_incomplete(const struct past_change *change)
                                       change->header->causes.reactor.size == 0);
 }
 
+static const char *change_name(const struct past_change *change, bool is_change)
+{
+    if (is_change) {
+        return "changed";
+    }
+    if (change->before == NULL) {
+        return "created";
+    }
+    if (query_deletion_ends(change)) {
+        return "removed";
+    }
+    return "deleted";
+}
+
 enum err query_describe(const struct history_query *history_query, struct tree *tree,
     struct arena *scratch, const struct past_change *change, struct doc *out_item)
 {
@@ -441,11 +455,7 @@ enum err query_describe(const struct history_query *history_query, struct tree *
     }
     diff_put_metadata_last(&work, &diff);
     SET_FIELD(tree, &item, Change.object, query_object(history_query, tree, change->key));
-    SET_FIELD(tree, &item, Change.change,
-        doc_text(is_change                     ? "changed"
-                 : change->before == NULL      ? "created"
-                 : query_deletion_ends(change) ? "removed"
-                                               : "deleted"));
+    SET_FIELD(tree, &item, Change.change, doc_text(change_name(change, is_change)));
     if (erased_versions_include(change->before, change->after)) {
         SET_FIELD(tree, &item, Change.erased, doc_bool(true));
     }

@@ -244,6 +244,20 @@ static enum err add_document(
     return err;
 }
 
+static const char *change_name(const struct object *then, const struct object *now, bool is_same)
+{
+    if (then == NULL) {
+        return "created";
+    }
+    if (now == NULL) {
+        return "deleted";
+    }
+    if (is_same) {
+        return "changed";
+    }
+    return "replaced";
+}
+
 static enum err describe_item(
     struct comparison *comparison, const struct item *item, struct doc *items)
 {
@@ -262,11 +276,7 @@ static enum err describe_item(
     }
     SET_FIELD(
         tree, &result, DiffItem.object, query_object(comparison->history_query, tree, item->key));
-    SET_FIELD(tree, &result, DiffItem.change,
-        doc_text(then == NULL  ? "created"
-                 : now == NULL ? "deleted"
-                 : is_same     ? "changed"
-                               : "replaced"));
+    SET_FIELD(tree, &result, DiffItem.change, doc_text(change_name(then, now, is_same)));
     SET_FIELD(tree, &result, DiffItem.fields, fields);
     if (erased_versions_include(then, now)) {
         SET_FIELD(tree, &result, DiffItem.erased, doc_bool(true));

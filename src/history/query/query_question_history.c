@@ -99,10 +99,14 @@ static enum err set_complete(const struct history_query *query, const struct que
         .on_partial = past_use_known_fields,
         .data = &listed};
     const uint32_t count = listed.items->count;
-    const enum err err = count == 0                             ? ERR_CANCELED
-                         : count < history->to - history->after ? past_changes(query->log, &walk)
-                                                                : ERR_OK;
+    enum err err = ERR_OK;
 
+    if (count == 0) {
+        return ERR_OK;
+    }
+    if (count < history->to - history->after) {
+        err = past_changes(query->log, &walk);
+    }
     if (err == ERR_OK) {
         SET_FIELD(tree, result, HistoryResult.complete, doc_bool(true));
     }

@@ -35,7 +35,10 @@ static enum err find(
                                                .is_newest_first = true,
                                                .on_change = on_change,
                                                .on_partial = past_use_known_fields});
-    return err == ERR_CANCELED ? ERR_OK : err == ERR_OK ? ERR_NOT_FOUND : err;
+    if (err == ERR_CANCELED) {
+        return ERR_OK;
+    }
+    return err == ERR_OK ? ERR_NOT_FOUND : err;
 }
 
 static bool may_read(const struct history_query *history_query, struct bytes key)

@@ -42,9 +42,13 @@ static bool has_value(struct masker *masker)
         return false;
     }
     /* Never match short values against keys, which are most likely just field names. */
-    masker->search.mode = walk->is_key || masker->masking->is_outside ? VALUE_SET_NEVER
-                          : is_specific                               ? VALUE_SET_WORD
-                                                                      : VALUE_SET_WHOLE;
+    if (walk->is_key || masker->masking->is_outside) {
+        masker->search.mode = VALUE_SET_NEVER;
+    } else if (is_specific) {
+        masker->search.mode = VALUE_SET_WORD;
+    } else {
+        masker->search.mode = VALUE_SET_WHOLE;
+    }
     masker->masking->is_partial |=
         !redaction_pass_open(masker->pass, walk, masker->masking->uid, &text);
     err = value_search_run(&masker->search, text);

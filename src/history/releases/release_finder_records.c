@@ -137,10 +137,15 @@ static struct found_release *begin_helm(
         return NULL;
     }
     release = &found->release;
-    release->action = text_is(record.status, "pending-install")    ? RELEASE_INSTALL
-                      : text_is(record.status, "pending-rollback") ? RELEASE_ROLLBACK
-                      : text_is(record.status, "uninstalling")     ? RELEASE_UNINSTALL
-                                                                   : RELEASE_UPGRADE;
+    if (text_is(record.status, "pending-install")) {
+        release->action = RELEASE_INSTALL;
+    } else if (text_is(record.status, "pending-rollback")) {
+        release->action = RELEASE_ROLLBACK;
+    } else if (text_is(record.status, "uninstalling")) {
+        release->action = RELEASE_UNINSTALL;
+    } else {
+        release->action = RELEASE_UPGRADE;
+    }
     release->version = release->versions = keep(reader, record.version);
     release->previous = release->action == RELEASE_UNINSTALL && change != NULL &&
                                 text_is(release_helm_record_of(change->before).status, "deployed")
@@ -200,9 +205,10 @@ static enum release_result helm_result(const struct release *release, struct byt
         (status.size == 0 || text_is(status, "uninstalled"))) {
         return RELEASE_SUCCEEDED;
     }
-    return text_is(status, "deployed") ? RELEASE_SUCCEEDED
-           : text_is(status, "failed") ? RELEASE_FAILED
-                                       : RELEASE_ABANDONED;
+    if (text_is(status, "deployed")) {
+        return RELEASE_SUCCEEDED;
+    }
+    return text_is(status, "failed") ? RELEASE_FAILED : RELEASE_ABANDONED;
 }
 
 static void add_helm(struct release_reader *reader, const struct past_change *change)
@@ -367,9 +373,10 @@ static enum release_result follow_flux(
 
     set_writer(reader, found, change);
     set_flux_version(reader, &found->release, change->after);
-    return text_is(status, "True")    ? RELEASE_SUCCEEDED
-           : text_is(status, "False") ? RELEASE_FAILED
-                                      : RELEASE_ABANDONED;
+    if (text_is(status, "True")) {
+        return RELEASE_SUCCEEDED;
+    }
+    return text_is(status, "False") ? RELEASE_FAILED : RELEASE_ABANDONED;
 }
 
 /* -- Syncs ------------------------------------------------------------------------------------- */

@@ -101,8 +101,12 @@ static struct bytes describe_image(struct arena *arena, struct bytes before, str
     size_t name = 0, tag = 0;
 
     for (size_t i = 0; i < before.size && i < after.size && before.base[i] == after.base[i]; i++) {
-        name = before.base[i] == '/' ? i + 1 : name;
-        tag = before.base[i] == '/' ? 0 : before.base[i] == ':' && tag == 0 ? i + 1 : tag;
+        if (before.base[i] == '/') {
+            name = i + 1;
+            tag = 0;
+        } else if (before.base[i] == ':' && tag == 0) {
+            tag = i + 1;
+        }
     }
     if (tag == 0 || text_contains(skip(before, tag), "/") || text_contains(skip(after, tag), "/")) {
         name = tag = 0;

@@ -248,9 +248,11 @@ enum err replay_begin(const struct past_log *log, uint64_t index, struct replay 
         err = ERR_NOT_FOUND;
     }
     if (err == ERR_NOT_FOUND) {
-        err = found == ERR_OK ? replay_load_snapshot(replay, log, &head)
-              : base == 0     ? ERR_OK
-                              : ERR_GONE;
+        if (found == ERR_OK) {
+            err = replay_load_snapshot(replay, log, &head);
+        } else {
+            err = base == 0 ? ERR_OK : ERR_GONE;
+        }
     }
     TRY(err);
     *out_replay = replay;

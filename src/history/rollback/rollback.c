@@ -158,9 +158,10 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
     rollback_replicas_keep(planner, subject, &target, &step);
     if (doc_is_equal(&current, &target)) {
         planner->reason = step.why;
-        return has_returning_owner(planner, subject->now) ? protect(planner, subject)
-               : planner->is_partial                      ? tree->err
-                                                          : skip(planner, subject, step.why);
+        if (has_returning_owner(planner, subject->now)) {
+            return protect(planner, subject);
+        }
+        return planner->is_partial ? tree->err : skip(planner, subject, step.why);
     }
     if (step.verb == ROLLBACK_REFUSE) {
         return refuse(planner, subject, step.why);
@@ -758,9 +759,13 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
     obstacle = subject->kind->custom != NULL ? rollback_custom_prepare(planner, subject)
                                              : bytes_of(NULL, 0);
     if (obstacle.size > 0) {
-        return planner->has_only_owned ? ERR_OK
-               : subject->is_named     ? refuse(planner, subject, obstacle)
-                                       : skip(planner, subject, obstacle);
+        if (planner->has_only_owned) {
+            return ERR_OK;
+        }
+        if (subject->is_named) {
+            return refuse(planner, subject, obstacle);
+        }
+        return skip(planner, subject, obstacle);
     }
     TRY(plan_difference(planner, subject));
     if (planner->rollback->count + planner->rollback->consequences_count == count) {

@@ -176,10 +176,13 @@ static enum err read_decision(struct checker *checker, struct queued *queued)
     if (header.kind != COMMAND_ORIGIN || queued->has_only_events) {
         return ERR_OK;
     }
-    return origin_decode(reader.origin, &queued->origin) != ERR_OK ? ERR_CORRUPT
-           : queued->origin.has_look
-               ? expect(checker, queued->origin.look.seen, &queued->input_state)
-               : ERR_OK;
+    if (origin_decode(reader.origin, &queued->origin) != ERR_OK) {
+        return ERR_CORRUPT;
+    }
+    if (queued->origin.has_look) {
+        return expect(checker, queued->origin.look.seen, &queued->input_state);
+    }
+    return ERR_OK;
 }
 
 static void drop(struct checker *checker, struct queued *queued)

@@ -36,7 +36,10 @@ static struct bytes name_of(const struct change *change, struct arena *arena)
 
 static const char *verb_of(const struct change *change)
 {
-    return change->before == NULL ? "create" : change->after == NULL ? "delete" : "change";
+    if (change->before == NULL) {
+        return "create";
+    }
+    return change->after == NULL ? "delete" : "change";
 }
 
 /* Describe change `at`, as in "to create pods shop/web-1". Past the end, it is "nothing" or
@@ -46,10 +49,10 @@ static struct bytes describe_change(
 {
     const struct change *change = &changes->items[at];
 
-    return at < changes->count
-               ? text_format(arena, "to %s %.*s", verb_of(change), TEXT_OF(name_of(change, arena)))
-           : at == 0 ? bytes_of_string("nothing")
-                     : bytes_of_string("nothing more");
+    if (at < changes->count) {
+        return text_format(arena, "to %s %.*s", verb_of(change), TEXT_OF(name_of(change, arena)));
+    }
+    return at == 0 ? bytes_of_string("nothing") : bytes_of_string("nothing more");
 }
 
 static bool is_alike(const struct change *a, const struct change *b)

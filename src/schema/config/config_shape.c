@@ -6,11 +6,18 @@
 
 static const char *name_of(enum doc_type type)
 {
-    return type == DOC_OBJECT  ? "a map"
-           : type == DOC_ARRAY ? "a list"
-           : type == DOC_INT   ? "a whole number without quotes"
-           : type == DOC_BOOL  ? "true or false"
-                               : "a string";
+    switch (type) {
+    case DOC_OBJECT:
+        return "a map";
+    case DOC_ARRAY:
+        return "a list";
+    case DOC_INT:
+        return "a whole number without quotes";
+    case DOC_BOOL:
+        return "true or false";
+    default:
+        return "a string";
+    }
 }
 
 enum err config_shape_check(

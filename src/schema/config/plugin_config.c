@@ -167,10 +167,15 @@ enum err plugin_config_parse(struct bytes name, const struct doc *config, struct
     struct cluster_settings *settings, struct error *error)
 {
     struct parser parser = {.tree = {.arena = arena}, .values = settings->values, .error = error};
-    enum err err = text_is(name, "PodSecurity")       ? parse_pod_security(&parser, config)
-                   : text_is(name, "PodNodeSelector") ? parse_node_selectors(&parser, config)
-                                                      : parse_limits(&parser, config);
+    enum err err;
 
+    if (text_is(name, "PodSecurity")) {
+        err = parse_pod_security(&parser, config);
+    } else if (text_is(name, "PodNodeSelector")) {
+        err = parse_node_selectors(&parser, config);
+    } else {
+        err = parse_limits(&parser, config);
+    }
     if (err == ERR_OK && parser.tree.err != ERR_OK) {
         err = error_set(error, ERR_NO_MEMORY, "out of memory");
     }

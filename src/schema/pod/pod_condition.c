@@ -26,10 +26,13 @@ void pod_condition_set(struct tree *tree, struct doc *pod, const struct pod_cond
     }
     SET_FIELD(tree, &updated, PodCondition.status, doc_text(status));
     SET_FIELD(tree, &updated, PodCondition.lastProbeTime, doc_null());
-    SET_FIELD(tree, &updated, PodCondition.lastTransitionTime,
-        is_transition   ? tree_copy_text(tree, condition->now)
-        : since != NULL ? *since
-                        : doc_null());
+    if (is_transition) {
+        SET_FIELD(
+            tree, &updated, PodCondition.lastTransitionTime, tree_copy_text(tree, condition->now));
+    } else {
+        SET_FIELD(
+            tree, &updated, PodCondition.lastTransitionTime, since != NULL ? *since : doc_null());
+    }
     if (condition->reason != NULL) {
         SET_FIELD(tree, &updated, PodCondition.reason, doc_text(condition->reason));
         SET_FIELD(tree, &updated, PodCondition.message, doc_string(condition->message));

@@ -330,10 +330,16 @@ static bool matches_requirement(
         is_in = is_in || (is_set && tree_has(values, names[i]));
         is_outside = is_outside || (is_set && !tree_has(values, names[i]));
     }
-    return text_is(operator, "In")             ? is_in
-           : text_is(operator, "NotIn")        ? is_outside || !is_any
-           : text_is(operator, "DoesNotExist") ? !is_any
-                                               : is_any;
+    if (text_is(operator, "In")) {
+        return is_in;
+    }
+    if (text_is(operator, "NotIn")) {
+        return is_outside || !is_any;
+    }
+    if (text_is(operator, "DoesNotExist")) {
+        return !is_any;
+    }
+    return is_any;
 }
 
 /* Whether the object matches a quota scope. `requirement` is the scopeSelector expression, or NULL
@@ -392,9 +398,13 @@ bool quota_scope_allows(struct bytes scope, struct bytes resource)
     if (!quota_has_scope(scope)) {
         return true; /* An unknown scope is reported separately. */
     }
-    return text_is(scope, "BestEffort")              ? text_is(resource, "pods")
-           : text_is(scope, "VolumeAttributesClass") ? schema_list_has(of_volumes, resource)
-                                                     : schema_list_has(of_pods, resource);
+    if (text_is(scope, "BestEffort")) {
+        return text_is(resource, "pods");
+    }
+    if (text_is(scope, "VolumeAttributesClass")) {
+        return schema_list_has(of_volumes, resource);
+    }
+    return schema_list_has(of_pods, resource);
 }
 
 /* -- Missing requests and limits --------------------------------------------------------------- */
@@ -432,9 +442,11 @@ static void append_missing(
     }
     (void)places_first(&names, resource); /* A look-up sorts the index. */
     for (uint32_t i = 0; i < names.count; i++) {
-        append(text, bytes_of_string(i > 0 ? "," : text->size > 0 ? "; " : ""));
-        append(text, i > 0 ? bytes_of(NULL, 0) : resource);
-        append(text, bytes_of_string(i > 0 ? "" : " for: "));
+        if (i == 0) {
+            append(text, bytes_of_string(text->size > 0 ? "; " : ""));
+            append(text, resource);
+        }
+        append(text, bytes_of_string(i == 0 ? " for: " : ","));
         append(text, names.items[i].key);
     }
 }

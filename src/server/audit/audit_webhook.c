@@ -37,6 +37,14 @@ static enum err write_list(struct bytes lines, struct buffer *body)
     return ERR_OK;
 }
 
+static enum err refusal_of(long status)
+{
+    if (status == TOO_LARGE) {
+        return ERR_TOO_BIG;
+    }
+    return status == 400 || status == 422 ? ERR_INVALID : ERR_UNAVAILABLE;
+}
+
 /* Returns ERR_TOO_BIG for HTTP status 413, and ERR_INVALID for 400 or 422. */
 static enum err post(struct audit_webhook *webhook, struct bytes lines, struct error *error)
 {
@@ -55,13 +63,7 @@ static enum err post(struct audit_webhook *webhook, struct bytes lines, struct e
     }
     status = request.status;
     if (status < 200 || status > 299) {
-        bool is_refused = status == 400 || status == 422;
-
-        return error_set(error,
-            status == TOO_LARGE ? ERR_TOO_BIG
-            : is_refused        ? ERR_INVALID
-                                : ERR_UNAVAILABLE,
-            "the response has the status %ld", status);
+        return error_set(error, refusal_of(status), "the response has the status %ld", status);
     }
     return ERR_OK;
 }

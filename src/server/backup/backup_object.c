@@ -281,13 +281,19 @@ enum err backup_timeline_decode(struct bytes body, struct backup_name *out_timel
     pack_reader_init(&reader, body);
     for (uint32_t left = pack_read_map(&reader, FIELDS_MAX); left > 0; left--) {
         struct bytes key = pack_read_str(&reader, BACKUP_NAME_SIZE);
-        uint64_t *value = text_is(key, "id")       ? &timeline.timeline
-                          : text_is(key, "index")  ? &timeline.index
-                          : text_is(key, "parent") ? &timeline.link
-                          : text_is(key, "seen")   ? &timeline.number
-                          : text_is(key, "time")   ? &timeline.time_ms
-                                                   : NULL;
+        uint64_t *value = NULL;
 
+        if (text_is(key, "id")) {
+            value = &timeline.timeline;
+        } else if (text_is(key, "index")) {
+            value = &timeline.index;
+        } else if (text_is(key, "parent")) {
+            value = &timeline.link;
+        } else if (text_is(key, "seen")) {
+            value = &timeline.number;
+        } else if (text_is(key, "time")) {
+            value = &timeline.time_ms;
+        }
         if (value != NULL) {
             *value = pack_read_uint(&reader, INT64_MAX);
         } else {

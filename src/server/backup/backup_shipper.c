@@ -191,9 +191,13 @@ struct status_backup backup_shipper_status(const struct backup_shipper *shipper)
                                                        : &shipper->snapshots.task.failure;
     now_ms = env_wall_ms(shipper->options.env);
     since_ms = behind_since_ms(shipper);
-    status.state = failure->code != ERR_OK                                  ? STATUS_BACKUP_FAILING
-                   : shipper->unusable_ms != 0 || shipper->has_lost_objects ? STATUS_BACKUP_STARTING
-                                                                            : STATUS_BACKUP_OK;
+    if (failure->code != ERR_OK) {
+        status.state = STATUS_BACKUP_FAILING;
+    } else if (shipper->unusable_ms != 0 || shipper->has_lost_objects) {
+        status.state = STATUS_BACKUP_STARTING;
+    } else {
+        status.state = STATUS_BACKUP_OK;
+    }
     status.index = shipper->unusable_ms == 0 ? shipper->shipped : 0;
     status.age_ms = since_ms != 0 && now_ms > since_ms ? now_ms - since_ms : 0;
     snprintf(status.error, sizeof status.error, "%s", failure->text);

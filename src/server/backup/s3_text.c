@@ -196,10 +196,15 @@ static bool read_setting(struct bytes line, struct s3_credentials *credentials)
         return false;
     }
     name = text_trim(name);
-    value = text_is_alike(name, "aws_access_key_id")       ? &credentials->access_key
-            : text_is_alike(name, "aws_secret_access_key") ? &credentials->secret_key
-            : text_is_alike(name, "aws_session_token")     ? &credentials->session_token
-                                                           : NULL;
+    if (text_is_alike(name, "aws_access_key_id")) {
+        value = &credentials->access_key;
+    } else if (text_is_alike(name, "aws_secret_access_key")) {
+        value = &credentials->secret_key;
+    } else if (text_is_alike(name, "aws_session_token")) {
+        value = &credentials->session_token;
+    } else {
+        value = NULL;
+    }
     if (value != NULL) {
         *value = text_trim(line);
     }

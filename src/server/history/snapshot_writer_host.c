@@ -101,10 +101,14 @@ static enum err draft(struct past_job *job, const struct past_log *log)
 {
     struct snapshot_writer_host *host = LIST_ITEM(job, struct snapshot_writer_host, drafting);
 
-    return host->purpose == PURPOSE_PRESENT ? snapshot_writer_draft(&host->draft, log, host->view)
-           : host->purpose == PURPOSE_GAP
-               ? snapshot_writer_fill(&host->draft, log, &host->filling)
-               : snapshot_redactor_draft(&host->draft, log, &host->redacted);
+    switch (host->purpose) {
+    case PURPOSE_PRESENT:
+        return snapshot_writer_draft(&host->draft, log, host->view);
+    case PURPOSE_GAP:
+        return snapshot_writer_fill(&host->draft, log, &host->filling);
+    default:
+        return snapshot_redactor_draft(&host->draft, log, &host->redacted);
+    }
 }
 
 static void begin_storing(struct snapshot_writer_host *host)
@@ -214,9 +218,13 @@ static void on_timer(void *data)
     if (host->is_closed || host->is_busy) {
         return;
     }
-    host->purpose = !host->is_redacted && host->rest == 0 ? PURPOSE_SNAPSHOT_REDACTOR
-                    : is_due                              ? PURPOSE_PRESENT
-                                                          : PURPOSE_GAP;
+    if (!host->is_redacted && host->rest == 0) {
+        host->purpose = PURPOSE_SNAPSHOT_REDACTOR;
+    } else if (is_due) {
+        host->purpose = PURPOSE_PRESENT;
+    } else {
+        host->purpose = PURPOSE_GAP;
+    }
     if ((host->purpose == PURPOSE_GAP && host->is_filled) ||
         (host->purpose != PURPOSE_SNAPSHOT_REDACTOR && write_load_is_high(&host->write_load) &&
             ++host->busy_ticks < BUSY_TICKS)) {

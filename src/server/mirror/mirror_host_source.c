@@ -366,7 +366,10 @@ static uint64_t missed_since(const struct followed *followed, bool is_listed)
     const uint64_t stale_ms = mirror_status_stale_ms(&host->status);
 
     if (is_listed) {
-        return current_ms != 0 ? current_ms : stale_ms != 0 ? stale_ms : followed->lost_ms;
+        if (current_ms != 0) {
+            return current_ms;
+        }
+        return stale_ms != 0 ? stale_ms : followed->lost_ms;
     }
     return env_wall_ms(host->options.env) < followed->watched_ms + CATCH_UP_MS
                ? followed->resumed_ms

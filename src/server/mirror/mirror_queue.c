@@ -40,6 +40,16 @@ static size_t size_of(const struct mirror_change *change)
     return sizeof *change + change->key.size + change->body.size + change->pruned.size;
 }
 
+/* Copy `text` to `at`, and point it at the copy. Returns the end of the copy. */
+static uint8_t *move_text(struct bytes *text, uint8_t *at)
+{
+    if (text->size > 0) {
+        memcpy(at, text->base, text->size);
+    }
+    text->base = at;
+    return at + text->size;
+}
+
 struct mirror_change *mirror_change_create(const struct mirror_change *change)
 {
     struct mirror_change *copy = malloc(size_of(change));
@@ -51,15 +61,9 @@ struct mirror_change *mirror_change_create(const struct mirror_change *change)
     *copy = *change;
     list_init(&copy->link);
     at = (uint8_t *)(copy + 1);
-    for (unsigned i = 0; i < 3; i++) {
-        struct bytes *text = i == 0 ? &copy->key : i == 1 ? &copy->body : &copy->pruned;
-
-        if (text->size > 0) {
-            memcpy(at, text->base, text->size);
-        }
-        text->base = at;
-        at += text->size;
-    }
+    at = move_text(&copy->key, at);
+    at = move_text(&copy->body, at);
+    (void)move_text(&copy->pruned, at);
     return copy;
 }
 

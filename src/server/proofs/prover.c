@@ -53,7 +53,10 @@ static enum err read_leaves(
         return ERR_OK;
     }
     err = past_log_read(log, span * MERKLE_SPAN + 1 + hashing.count, hash_entry, &hashing);
-    return err == ERR_CANCELED && hashing.count == count ? ERR_OK : err == ERR_OK ? ERR_GONE : err;
+    if (err == ERR_CANCELED && hashing.count == count) {
+        return ERR_OK;
+    }
+    return err == ERR_OK ? ERR_GONE : err;
 }
 
 /* The archive's tree lags behind the log, especially after an upgrade. A missing root is computed
@@ -137,7 +140,10 @@ static enum err read_entries(struct context *context, uint64_t index,
         (void)snprintf(subject, sizeof subject, "entry %" PRIu64 " is ", index);
         return coverage_start_fail_entry(floor.index, subject, context->error);
     }
-    return err == ERR_CANCELED ? ERR_OK : err == ERR_OK ? ERR_NOT_FOUND : err;
+    if (err == ERR_CANCELED) {
+        return ERR_OK;
+    }
+    return err == ERR_OK ? ERR_NOT_FOUND : err;
 }
 
 /* Prove consistency with the first `before` entries. The client has the earlier checkpoint and

@@ -51,7 +51,8 @@ static enum err append(struct witness *witness, struct bytes note)
 {
     const struct buffer *tail = &witness->tail;
     bool is_ended = tail->size > 0 && tail->base[tail->size - 1] == '\n';
-    const struct bytes parts[] = {bytes_of("\n\n", tail->size == 0 ? 0 : is_ended ? 1 : 2), note};
+    size_t newlines = is_ended ? 1 : 2;
+    const struct bytes parts[] = {bytes_of("\n\n", tail->size == 0 ? 0 : newlines), note};
 
     TRY(env_file_write(witness->file, witness->size, parts, 2));
     return env_file_sync(witness->file);

@@ -12,6 +12,12 @@ struct search {
     struct bytes path; /* Of the field that was found, with a leading dot. */
 };
 
+static const struct doc *value_at(const struct doc *container, uint32_t index)
+{
+    return container->type == DOC_ARRAY ? &container->elements[index]
+                                        : &container->members[index].value;
+}
+
 /* The first field of `value` above the cluster's level, or NULL. The tables bound the recursion. */
 static const struct schema_field *find_newer_field(
     struct search *search, const struct schema_struct *object, const struct doc *value)
@@ -30,10 +36,8 @@ static const struct schema_field *find_newer_field(
         }
         count = field->shape == SCHEMA_ONE ? 1 : tree_count(member);
         for (uint32_t k = 0; found == NULL && field->object != NULL && k < count; k++) {
-            found = find_newer_field(search, field->object,
-                field->shape == SCHEMA_ONE  ? member
-                : member->type == DOC_ARRAY ? &member->elements[k]
-                                            : &member->members[k].value);
+            found = find_newer_field(
+                search, field->object, field->shape == SCHEMA_ONE ? member : value_at(member, k));
         }
         if (found != NULL) {
             search->path = text_format(search->arena, ".%s%s%.*s", field->name,

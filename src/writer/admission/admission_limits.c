@@ -67,13 +67,14 @@ __attribute__((format(printf, 2, 3))) static void append(
 static bool list_missing(
     struct buffer *notes, const struct doc *defaults, const struct doc *existing)
 {
+    const char *first_separator = notes->size > 0 ? "; " : "";
     bool is_first = true;
 
     for (uint32_t i = 0; i < tree_count(defaults); i++) {
         struct bytes name = doc_key(&defaults->members[i]);
 
         if (doc_get(existing, name) == NULL) {
-            append(notes, "%s%.*s", !is_first ? ", " : notes->size > 0 ? "; " : "", TEXT_OF(name));
+            append(notes, "%s%.*s", is_first ? first_separator : ", ", TEXT_OF(name));
             is_first = false;
         }
     }

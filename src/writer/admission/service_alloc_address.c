@@ -48,7 +48,10 @@ static uint8_t family_of(const struct ip *ip)
 /* Return the index in `families`, or 2 for an unknown name. */
 static uint8_t family_named(struct bytes name)
 {
-    return tree_is_word(name, families[0]) ? 0 : tree_is_word(name, families[1]) ? 1 : 2;
+    if (tree_is_word(name, families[0])) {
+        return 0;
+    }
+    return tree_is_word(name, families[1]) ? 1 : 2;
 }
 
 /* -- Networks ---------------------------------------------------------------------------------- */
@@ -277,9 +280,11 @@ static bool pick_in(
 {
     uint64_t last = last_offset(network), static_count = last / STATIC_SHARE, start;
 
-    static_count = static_count > STATIC_MAX   ? STATIC_MAX
-                   : static_count < STATIC_MIN ? STATIC_MIN
-                                               : static_count;
+    if (static_count > STATIC_MAX) {
+        static_count = STATIC_MAX;
+    } else if (static_count < STATIC_MIN) {
+        static_count = STATIC_MIN;
+    }
     static_count = last > static_count ? static_count : 0;
     if (last == 0) {
         return false;

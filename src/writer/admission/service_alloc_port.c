@@ -113,10 +113,16 @@ static uint64_t static_band_size(uint64_t count)
 {
     uint64_t share = count / STATIC_SHARE;
 
-    return count <= STATIC_MIN  ? 0
-           : share < STATIC_MIN ? STATIC_MIN
-           : share < STATIC_MAX ? share
-                                : STATIC_MAX;
+    if (count <= STATIC_MIN) {
+        return 0;
+    }
+    if (share < STATIC_MIN) {
+        return STATIC_MIN;
+    }
+    if (share < STATIC_MAX) {
+        return share;
+    }
+    return STATIC_MAX;
 }
 
 /* Allocate any free port. Returns 0 if there is none. */

@@ -296,6 +296,14 @@ static void check_service(
 
 /* -- An entry ---------------------------------------------------------------------------------- */
 
+static const char *verb_of(const struct change *change)
+{
+    if (change->before == NULL) {
+        return "create";
+    }
+    return change->after == NULL ? "remove" : "change";
+}
+
 void kube_sim_check(
     struct kube_sim *kube, const struct view *view, const struct change_list *changes)
 {
@@ -316,10 +324,7 @@ void kube_sim_check(
             continue;
         }
         trace(TRACE_DEBUG, "entry", "%" PRIu64 ": %s %.*s %.*s", view_stat(view)->index,
-            change->before == NULL  ? "create"
-            : change->after == NULL ? "remove"
-                                    : "change",
-            TEXT_OF(key.resource), TEXT_OF(key.name));
+            verb_of(change), TEXT_OF(key.resource), TEXT_OF(key.name));
         if (change->after == NULL) {
             if (text_is(key.resource, "pods")) {
                 check_gone_pod(&look, change->before);

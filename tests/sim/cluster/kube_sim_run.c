@@ -109,6 +109,20 @@ static uint64_t run_either(
                                 : run(options, log, out_is_well);
 }
 
+static const char *mode_flag(const struct kube_sim_options *kube)
+{
+    if (kube->is_rollback) {
+        return " --rollback";
+    }
+    if (kube->is_restore) {
+        return " --restore";
+    }
+    if (kube->is_back) {
+        return " --back";
+    }
+    return "";
+}
+
 static bool run_seed(const struct run_options *options, uint64_t seed)
 {
     struct kube_sim_options kube = options->kube;
@@ -116,10 +130,15 @@ static bool run_seed(const struct run_options *options, uint64_t seed)
     uint64_t hash;
 
     kube.seed = seed;
-    kube.profile_scope = options->is_bare   ? PROFILE_SCOPE_NONE
-                         : kube.is_back     ? PROFILE_SCOPE_SETTINGS
-                         : kube.is_rollback ? PROFILE_SCOPE_BURSTS
-                                            : PROFILE_SCOPE_ALL;
+    if (options->is_bare) {
+        kube.profile_scope = PROFILE_SCOPE_NONE;
+    } else if (kube.is_back) {
+        kube.profile_scope = PROFILE_SCOPE_SETTINGS;
+    } else if (kube.is_rollback) {
+        kube.profile_scope = PROFILE_SCOPE_BURSTS;
+    } else {
+        kube.profile_scope = PROFILE_SCOPE_ALL;
+    }
     hash = run_either(&kube, options->log, &is_well);
     if (options->is_twice && run_either(&kube, NULL, &is_well_again) != hash) {
         printf("seed %" PRIu64 ": two runs differ\n", seed);
@@ -128,11 +147,7 @@ static bool run_seed(const struct run_options *options, uint64_t seed)
     if (!is_well) {
         printf("replay: %s --seed %" PRIu64 " --servers %" PRIu32 " --nodes %" PRIu32
                "%s%s --verbose\n",
-            options->program, seed, kube.servers_count, kube.nodes_count,
-            kube.is_rollback  ? " --rollback"
-            : kube.is_restore ? " --restore"
-            : kube.is_back    ? " --back"
-                              : "",
+            options->program, seed, kube.servers_count, kube.nodes_count, mode_flag(&kube),
             options->is_bare ? " --bare" : "");
     }
     return is_well;

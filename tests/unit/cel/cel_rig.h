@@ -119,11 +119,21 @@ static inline uint64_t rig_json_size(const struct doc *schema)
     return size;
 }
 
+static inline const char *rig_size_keyword(enum cel_kind kind)
+{
+    switch (kind) {
+    case CEL_LIST:
+        return "maxItems";
+    case CEL_MAP:
+        return "maxProperties";
+    default:
+        return "maxLength";
+    }
+}
+
 static inline uint64_t rig_size(const struct doc *schema, enum cel_kind kind)
 {
-    const struct doc *limit = doc_lookup(schema, kind == CEL_LIST  ? "maxItems"
-                                                 : kind == CEL_MAP ? "maxProperties"
-                                                                   : "maxLength");
+    const struct doc *limit = doc_lookup(schema, rig_size_keyword(kind));
     const struct doc *choices = doc_lookup(schema, "enum");
     uint64_t size = 0;
 

@@ -108,7 +108,13 @@ static const char *repeat(const char *before, const char *middle, const char *af
     char *end = text;
 
     for (size_t i = 0; i <= 2 * count; i++) {
-        end = stpcpy(end, i < count ? before : i == count ? middle : after);
+        if (i < count) {
+            end = stpcpy(end, before);
+        } else if (i == count) {
+            end = stpcpy(end, middle);
+        } else {
+            end = stpcpy(end, after);
+        }
     }
     return text;
 }

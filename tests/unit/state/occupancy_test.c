@@ -248,6 +248,14 @@ static void check_same(const struct world *world)
     index_deinit(&again);
 }
 
+static const char *draw_node(struct dice *dice)
+{
+    if (dice_below(dice, 3) == 0) {
+        return "";
+    }
+    return dice_below(dice, 2) == 0 ? "a" : "ab";
+}
+
 TEST(incremental_counts_equal_a_recount)
 {
     static const char *const phases[] = {"Pending", "Running", "Succeeded"};
@@ -263,10 +271,7 @@ TEST(incremental_counts_equal_a_recount)
             "'containers': [{'ports': [{'hostPort': %u}], 'resources': {'requests': {'cpu': '%um', "
             "'r%u': '3'}}}]}, 'status': {'phase': '%s'}}",
             (unsigned)dice_below(&dice, 3),
-            dice_below(&dice, 4) == 0 ? ", 'deletionTimestamp': 'now'" : "",
-            dice_below(&dice, 3) == 0   ? ""
-            : dice_below(&dice, 2) == 0 ? "a"
-                                        : "ab",
+            dice_below(&dice, 4) == 0 ? ", 'deletionTimestamp': 'now'" : "", draw_node(&dice),
             (unsigned)dice_below(&dice, 3), (unsigned)dice_below(&dice, 2),
             (unsigned)dice_below(&dice, 500), (unsigned)dice_below(&dice, 3),
             phases[dice_below(&dice, 3)]);

@@ -168,10 +168,19 @@ static enum err streams_open(struct streams *streams, const struct doc *input, s
                : folder_fail(error, "write", "the input of a CNI plugin");
 }
 
-static struct bytes read_stream(int file, struct arena *arena)
+static size_t readable_size(int file)
 {
     off_t end = lseek(file, 0, SEEK_END);
-    size_t size = end < 0 ? 0 : end > (off_t)CNI_FILE_MAX ? CNI_FILE_MAX : (size_t)end;
+
+    if (end < 0) {
+        return 0;
+    }
+    return end > (off_t)CNI_FILE_MAX ? CNI_FILE_MAX : (size_t)end;
+}
+
+static struct bytes read_stream(int file, struct arena *arena)
+{
+    size_t size = readable_size(file);
     uint8_t *text = arena_alloc_text(arena, size);
     ssize_t got = text == NULL ? 0 : pread(file, text, size, 0);
 
@@ -232,13 +241,15 @@ static enum err run_plugin(
         variable(run, "ARGS", tree_text(&run->state, "args")), variable(run, "PATH", dirs), NULL};
     struct command command = {.args = args, .env = env, .extra = -1};
     int pid, code;
-    enum err err = run->tree.err != ERR_OK
-                       ? error_set(error, run->tree.err, "%s", err_text(run->tree.err))
-                   : find_plugin(dirs, &input, path) ? streams_open(&streams, &input, error)
-                                                     : fail_missing(dirs, &input, error);
 
+    if (run->tree.err != ERR_OK) {
+        return error_set(error, run->tree.err, "%s", err_text(run->tree.err));
+    }
+    if (!find_plugin(dirs, &input, path)) {
+        return fail_missing(dirs, &input, error);
+    }
+    TRY(streams_open(&streams, &input, error));
     memcpy(command.stdio, streams.files, sizeof command.stdio);
-    TRY(err);
     TRY(command_start(&command, &pid, error));
     code = await_exit(pid);
     if (doc_json_decode(read_stream(streams.files[1], run->tree.arena), run->tree.arena, out_output,

@@ -311,9 +311,10 @@ static const struct doc *member_at(const struct doc *incident, uint32_t index)
 {
     const struct doc *affected = GET(incident, Incident.affected);
 
-    return index == 0                      ? incident
-           : index <= tree_count(affected) ? &affected->elements[index - 1]
-                                           : NULL;
+    if (index == 0) {
+        return incident;
+    }
+    return index <= tree_count(affected) ? &affected->elements[index - 1] : NULL;
 }
 
 static bool is_same(const struct doc *a, const struct doc *b)

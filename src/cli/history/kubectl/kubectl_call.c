@@ -348,8 +348,14 @@ struct kubectl_call kubectl_call_of(const struct arguments *arguments)
 
 enum exit_code kubectl_call_exit_code(enum err err)
 {
-    return err == ERR_OK            ? EXIT_CODE_OK
-           : err == ERR_UNAVAILABLE ? EXIT_CODE_UNREACHED
-           : err == ERR_CORRUPT     ? EXIT_CODE_DAMAGED
-                                    : EXIT_CODE_FAILED;
+    switch (err) {
+    case ERR_OK:
+        return EXIT_CODE_OK;
+    case ERR_UNAVAILABLE:
+        return EXIT_CODE_UNREACHED;
+    case ERR_CORRUPT:
+        return EXIT_CODE_DAMAGED;
+    default:
+        return EXIT_CODE_FAILED;
+    }
 }

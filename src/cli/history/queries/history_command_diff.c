@@ -14,7 +14,10 @@ static const char *sign_of(const struct doc *item)
 {
     struct bytes change = GET_TEXT(item, DiffItem.change);
 
-    return text_is(change, "created") ? "+" : text_is(change, "deleted") ? "-" : "~";
+    if (text_is(change, "created")) {
+        return "+";
+    }
+    return text_is(change, "deleted") ? "-" : "~";
 }
 
 /* The rows of one object. Only the first has its name. */

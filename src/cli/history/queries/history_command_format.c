@@ -121,6 +121,14 @@ static struct bytes find_client(struct history_printer *writing, const struct do
                : client;
 }
 
+static const char *source_suffix(struct bytes source)
+{
+    if (text_is(source, "audit")) {
+        return " (audit)";
+    }
+    return text_is(source, "fieldManager") ? " (field manager)" : "";
+}
+
 void history_command_add_author(struct history_printer *writing, const struct doc *who)
 {
     const struct doc *because = GET(who, Author.because);
@@ -138,10 +146,8 @@ void history_command_add_author(struct history_printer *writing, const struct do
             text_format(writing->tree.arena, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(login)),
             doc_null());
     }
-    text_table_add(&writing->table, text_format(writing->tree.arena, "%.*s%s", TEXT_OF(name),
-                                        text_is(source, "audit")          ? " (audit)"
-                                        : text_is(source, "fieldManager") ? " (field manager)"
-                                                                          : ""));
+    text_table_add(&writing->table,
+        text_format(writing->tree.arena, "%.*s%s", TEXT_OF(name), source_suffix(source)));
     if (tree_text(who, rule).size > 0) {
         text_table_format(&writing->table, "%s %.*s", rule, TEXT_OF(tree_text(who, rule)));
     } else if (GET_INT(because, AuthorCause.revision) != 0) {

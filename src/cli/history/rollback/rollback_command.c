@@ -609,12 +609,18 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     return !is_mirror && GET_INT(&answer, RollbackResult.refused) > 0 ? ERR_REFUSED : ERR_OK;
 }
 
+static const char *command_name(const struct arguments *arguments, bool only_gone)
+{
+    if (only_gone) {
+        return "undelete";
+    }
+    return rollback_command_is_revert(arguments) ? "revert" : "rollback";
+}
+
 enum exit_code rollback_command_run(const struct arguments *arguments, bool only_gone)
 {
     struct rollback rollback = {.arguments = arguments,
-        .name = only_gone                               ? "undelete"
-                : rollback_command_is_revert(arguments) ? "revert"
-                                                        : "rollback",
+        .name = command_name(arguments, only_gone),
         .call = kubectl_call_of(arguments)};
     bool is_usage;
     enum err err;

@@ -25,10 +25,13 @@ static bool is_unproven(struct incident_dependency *dependency, const struct pas
 /* Extract the key from a path such as data.colour or data["app.conf"]; empty for other fields. */
 static struct bytes data_key(struct bytes path)
 {
-    size_t at = text_begins(path, "data")         ? strlen("data")
-                : text_begins(path, "binaryData") ? strlen("binaryData")
-                                                  : path.size;
+    size_t at = path.size;
 
+    if (text_begins(path, "data")) {
+        at = strlen("data");
+    } else if (text_begins(path, "binaryData")) {
+        at = strlen("binaryData");
+    }
     while (at < path.size && strchr(".[\"", path.base[at]) != NULL) {
         at++;
     }

@@ -84,7 +84,10 @@ static uint64_t recovery_ms(const struct incident *own, uint64_t duration_ms)
     bool backs_off = symptom != SYMPTOM_UNAVAILABLE && symptom != SYMPTOM_NO_ENDPOINTS &&
                      symptom != SYMPTOM_UNSCHEDULABLE;
 
-    return RECOVERY_MS + (!backs_off ? 0 : duration_ms < BACK_OFF_MS ? duration_ms : BACK_OFF_MS);
+    if (!backs_off) {
+        return RECOVERY_MS;
+    }
+    return RECOVERY_MS + (duration_ms < BACK_OFF_MS ? duration_ms : BACK_OFF_MS);
 }
 
 /* Whether `own` continued too long after `other` ended to be explained by it. Jobs are exempt,

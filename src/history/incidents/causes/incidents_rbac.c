@@ -236,13 +236,22 @@ static enum incident_weight weigh(struct incident_dependency *dependency,
         namespace.size > 0 && !bytes_are_equal(namespace, review->analysis->namespace);
 
     /* Without a denial, nothing shows that the pod ever used the permission. */
-    dependency->risk = review->is_denied      ? RISK_SEVERE
-                       : review->is_mentioned ? RISK_HIGH
-                                              : RISK_LOW + 1;
-    dependency->candidate.distance = review->is_denied      ? DISTANCE_OWN
-                                     : is_foreign           ? DISTANCE_CLUSTER
-                                     : review->is_mentioned ? DISTANCE_CALLEE
-                                                            : DISTANCE_BESIDE;
+    if (review->is_denied) {
+        dependency->risk = RISK_SEVERE;
+    } else if (review->is_mentioned) {
+        dependency->risk = RISK_HIGH;
+    } else {
+        dependency->risk = RISK_LOW + 1;
+    }
+    if (review->is_denied) {
+        dependency->candidate.distance = DISTANCE_OWN;
+    } else if (is_foreign) {
+        dependency->candidate.distance = DISTANCE_CLUSTER;
+    } else if (review->is_mentioned) {
+        dependency->candidate.distance = DISTANCE_CALLEE;
+    } else {
+        dependency->candidate.distance = DISTANCE_BESIDE;
+    }
     dependency->candidate.is_denied = review->is_denied;
     /* Rank metadata changes lower, because labels affect only ClusterRole aggregation. */
     dependency->risk -= field != NULL && text_begins(field->path, "metadata.");

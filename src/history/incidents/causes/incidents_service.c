@@ -86,9 +86,10 @@ static enum incident_weight weigh_service(struct incident_dependency *dependency
     if (field == NULL) {
         return change->after != NULL ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
     }
-    return text_begins(field->path, "spec.selector")  ? WEIGHT_SPECIFIC
-           : text_contains(field->path, "targetPort") ? WEIGHT_PLAUSIBLE
-                                                      : WEIGHT_NONE;
+    if (text_begins(field->path, "spec.selector")) {
+        return WEIGHT_SPECIFIC;
+    }
+    return text_contains(field->path, "targetPort") ? WEIGHT_PLAUSIBLE : WEIGHT_NONE;
 }
 
 static bool changes_spec(struct incident_dependency *dependency, const struct past_change *change)

@@ -18,9 +18,10 @@ static uint16_t read_port(struct bytes before, struct bytes after)
     uint64_t port;
 
     if (!text_begins(after, ":")) {
-        return text_ends_with(before, "http://")    ? HTTP_PORT
-               : text_ends_with(before, "https://") ? HTTPS_PORT
-                                                    : 0;
+        if (text_ends_with(before, "http://")) {
+            return HTTP_PORT;
+        }
+        return text_ends_with(before, "https://") ? HTTPS_PORT : 0;
     }
     while (size < after.size && is_host_byte(after.base[size])) {
         size++;

@@ -457,9 +457,11 @@ struct bytes incidents_service_variable(struct bytes key, const char *suffix, st
     for (size_t i = 0; text != NULL && i < name.size; i++) {
         uint8_t byte = name.base[i];
 
-        text[i] = (uint8_t)(byte == '-'                  ? '_'
-                            : byte >= 'a' && byte <= 'z' ? byte - 'a' + 'A'
-                                                         : byte);
+        if (byte == '-') {
+            text[i] = '_';
+        } else {
+            text[i] = (uint8_t)(byte >= 'a' && byte <= 'z' ? byte - 'a' + 'A' : byte);
+        }
     }
     return bytes_of(text, text == NULL ? 0 : name.size);
 }

@@ -232,10 +232,15 @@ static enum service_path_result check_port(const struct service_path *path,
         if (is_local && !bytes_are_equal(backend->node, path->caller.node)) {
             continue;
         }
-        result = !is_allowed(&connection, true)                     ? SERVICE_PATH_EGRESS_DENIED
-                 : !is_allowed(&connection, false)                  ? SERVICE_PATH_INGRESS_DENIED
-                 : find_served(&connection) == SERVICE_PORT_MISSING ? SERVICE_PATH_NOT_SERVED
-                                                                    : SERVICE_PATH_OPEN;
+        if (!is_allowed(&connection, true)) {
+            result = SERVICE_PATH_EGRESS_DENIED;
+        } else if (!is_allowed(&connection, false)) {
+            result = SERVICE_PATH_INGRESS_DENIED;
+        } else if (find_served(&connection) == SERVICE_PORT_MISSING) {
+            result = SERVICE_PATH_NOT_SERVED;
+        } else {
+            result = SERVICE_PATH_OPEN;
+        }
         if (result != SERVICE_PATH_OPEN) {
             break;
         }

@@ -88,9 +88,10 @@ static int rate_replacement(struct bytes name, struct bytes before, struct bytes
 
 static int rate_addition(struct bytes name)
 {
-    return has_any(name, critical)   ? RISK_MEDIUM
-           : has_any(name, cosmetic) ? RISK_COSMETIC
-                                     : RISK_LOW;
+    if (has_any(name, critical)) {
+        return RISK_MEDIUM;
+    }
+    return has_any(name, cosmetic) ? RISK_COSMETIC : RISK_LOW;
 }
 
 static int rate_removal(struct bytes name)
@@ -184,12 +185,17 @@ static int rate_file(struct bytes before, struct bytes after)
         return RISK_MEDIUM;
     }
     for (struct bytes rest = after; next_setting(&rest, &setting);) {
-        int risk = !find_setting(before, &setting, &other)     ? rate_addition(setting.name)
-                   : bytes_are_equal(other.line, setting.line) ? 0
-                   : bytes_are_equal(other.value, setting.value)
-                       ? RISK_MEDIUM
-                       : rate_replacement(setting.name, other.value, setting.value);
+        int risk;
 
+        if (!find_setting(before, &setting, &other)) {
+            risk = rate_addition(setting.name);
+        } else if (bytes_are_equal(other.line, setting.line)) {
+            risk = 0;
+        } else if (bytes_are_equal(other.value, setting.value)) {
+            risk = RISK_MEDIUM;
+        } else {
+            risk = rate_replacement(setting.name, other.value, setting.value);
+        }
         worst = risk > worst ? risk : worst;
     }
     for (struct bytes rest = before; next_setting(&rest, &setting);) {
@@ -197,7 +203,10 @@ static int rate_file(struct bytes before, struct bytes after)
 
         worst = risk > worst ? risk : worst;
     }
-    return worst > 0 ? worst : has_same_order(before, after) ? RISK_COSMETIC : RISK_MEDIUM;
+    if (worst > 0) {
+        return worst;
+    }
+    return has_same_order(before, after) ? RISK_COSMETIC : RISK_MEDIUM;
 }
 
 /* -- Fields ------------------------------------------------------------------------------------ */

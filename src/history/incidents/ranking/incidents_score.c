@@ -57,7 +57,10 @@ static int score_time(const struct incident_analysis *analysis, uint64_t time_ms
     if (delay_ms <= INCIDENTS_PROMPT_MS && analysis->failed_ms != 0) {
         return PROMPT;
     }
-    return delay_ms <= INCIDENTS_SYNC_MS ? SOON : delay_ms <= LATE_MS ? 0 : LATE;
+    if (delay_ms <= INCIDENTS_SYNC_MS) {
+        return SOON;
+    }
+    return delay_ms <= LATE_MS ? 0 : LATE;
 }
 
 int incidents_score(

@@ -151,9 +151,9 @@ static uint64_t find_load(const struct reader *reader, const struct past_change 
         if (bytes_are_equal(incidents_workload(pod, scratch), reader->node->key)) {
             uint64_t started_ms = incidents_find_start(pod, scratch);
 
-            started_ms = started_ms > time_ms                              ? started_ms
-                         : object_created_revision(pod) > change->revision ? time_ms
-                                                                           : 0;
+            if (started_ms <= time_ms) {
+                started_ms = object_created_revision(pod) > change->revision ? time_ms : 0;
+            }
             first_ms =
                 started_ms != 0 && (first_ms == 0 || started_ms < first_ms) ? started_ms : first_ms;
         }
@@ -541,9 +541,10 @@ static int rate_field(enum builtin kind, const struct diff_field *field)
     if (incidents_has_pods(kind)) {
         return kind == KIND_POD || text_contains(path, "spec.template.") ? rate_template(field) : 0;
     }
-    return field->before == NULL && text_begins(path, "spec.ports") ? RISK_LOW
-           : kind == KIND_NETWORK_POLICY                            ? RISK_MEDIUM
-                                                                    : RISK_HIGH;
+    if (field->before == NULL && text_begins(path, "spec.ports")) {
+        return RISK_LOW;
+    }
+    return kind == KIND_NETWORK_POLICY ? RISK_MEDIUM : RISK_HIGH;
 }
 
 /* One object's changes, of which the last one weighed is `revision`. */

@@ -122,7 +122,11 @@ static void apply_edit(struct editor *editor, struct edit_frame *frame)
         }
         return;
     }
-    value = edit == EDIT_SET ? read_doc(editor) : edit == EDIT_MAP ? doc_object() : doc_array();
+    if (edit == EDIT_SET) {
+        value = read_doc(editor);
+    } else {
+        value = edit == EDIT_MAP ? doc_object() : doc_array();
+    }
     target = get_or_add(&editor->tree, container, key, index, value.type == DOC_OBJECT);
     if (target != NULL && (edit == EDIT_SET || target->type != value.type)) {
         *target = value;
@@ -166,11 +170,14 @@ static void reorder(struct editor *editor, struct doc *list, const struct doc *a
         index = pack_read_uint(order, count);
         end = index + pack_read_uint(order, count - index);
         for (; index < end; index++) {
-            tree_append(&editor->tree, &ordered,
-                index >= kept         ? appended->elements[index - kept]
-                : index < list->count ? list->elements[index]
-                : is_map              ? doc_object()
-                                      : doc_text(REDACTED_VALUE));
+            if (index >= kept) {
+                tree_append(&editor->tree, &ordered, appended->elements[index - kept]);
+            } else if (index < list->count) {
+                tree_append(&editor->tree, &ordered, list->elements[index]);
+            } else {
+                tree_append(
+                    &editor->tree, &ordered, is_map ? doc_object() : doc_text(REDACTED_VALUE));
+            }
         }
     }
     *list = ordered;

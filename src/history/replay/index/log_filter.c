@@ -179,10 +179,16 @@ static struct bytes common_text(const struct log_filter *log_filter)
         return log_filter->who->session;
     }
     past_scope_common(log_filter->scope, &common, &resource);
-    return log_filter->scope->also != NULL            ? bytes_of(NULL, 0)
-           : common.name.size > common.namespace.size ? common.name
-           : common.namespace.size > 0                ? common.namespace
-                                                      : common.resource;
+    if (log_filter->scope->also != NULL) {
+        return bytes_of(NULL, 0);
+    }
+    if (common.name.size > common.namespace.size) {
+        return common.name;
+    }
+    if (common.namespace.size > 0) {
+        return common.namespace;
+    }
+    return common.resource;
 }
 
 /* Whether the entry's only operation is certainly out of scope. This reads just its key, and gives

@@ -122,9 +122,14 @@ enum rollback_health rollback_health_of(
         *out_why = bytes_of_string("cannot be read");
         return ROLLBACK_WAITING;
     }
-    return kind->builtin == KIND_JOB   ? job_health(&doc, out_why)
-           : kind->builtin == KIND_POD ? pod_health(&doc, out_why)
-                                       : replicas_health(kind->builtin, &doc, arena, out_why);
+    switch (kind->builtin) {
+    case KIND_JOB:
+        return job_health(&doc, out_why);
+    case KIND_POD:
+        return pod_health(&doc, out_why);
+    default:
+        return replicas_health(kind->builtin, &doc, arena, out_why);
+    }
 }
 
 /* -- Custom resources -------------------------------------------------------------------------- */
@@ -351,15 +356,28 @@ enum rollback_health rollback_health_judge(const struct view *view, const struct
     }
 }
 
+static const char *failure_condition(const struct schema_kind *kind)
+{
+    if (kind->custom != NULL) {
+        return "Stalled";
+    }
+    if (kind->builtin == KIND_DEPLOYMENT) {
+        return "Progressing";
+    }
+    if (kind->builtin == KIND_JOB) {
+        return "Failed";
+    }
+    if (kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION) {
+        return "NamesAccepted";
+    }
+    return NULL;
+}
+
 /* The part of the status that reports a failure; NULL if there is none. */
 static const struct doc *find_failure(
     const struct schema_kind *kind, const struct object *object, struct arena *arena)
 {
-    const char *type = kind->custom != NULL                               ? "Stalled"
-                       : kind->builtin == KIND_DEPLOYMENT                 ? "Progressing"
-                       : kind->builtin == KIND_JOB                        ? "Failed"
-                       : kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION ? "NamesAccepted"
-                                                                          : NULL;
+    const char *type = failure_condition(kind);
     struct doc status;
 
     if (doc_msgpack_decode(object_peek_value(object, "status", NULL), arena, &status, NULL) !=

@@ -220,9 +220,10 @@ static enum verdict judge(struct rollback_progress *progress, const struct rollb
         return SKIP;
     }
     if (progress->is_fixed) {
-        return (flags & PENDING) != 0 ? TAKE
-               : (flags & STEP) != 0  ? REPORT_DIFFERENCE
-                                      : REPORT_KEPT;
+        if ((flags & PENDING) != 0) {
+            return TAKE;
+        }
+        return (flags & STEP) != 0 ? REPORT_DIFFERENCE : REPORT_KEPT;
     }
     if (find_step(progress, step) != NULL ||
         (is_written && (step->verb == ROLLBACK_REFUSE || step->verb == ROLLBACK_REPLACE))) {
@@ -232,13 +233,24 @@ static enum verdict judge(struct rollback_progress *progress, const struct rollb
     return TAKE;
 }
 
+static const char *describe_difference(const struct rollback_step *step)
+{
+    if (step->verb == ROLLBACK_RESTART) {
+        return "its pods have loaded old values meanwhile";
+    }
+    if (step->now == NULL) {
+        return "it was deleted meanwhile";
+    }
+    if (step->then == NULL) {
+        return "it was created meanwhile";
+    }
+    return "it was changed meanwhile";
+}
+
 static enum err report(
     struct rollback *plan, const struct rollback_step *step, enum rollback_effect effect)
 {
-    const char *why = step->verb == ROLLBACK_RESTART ? "its pods have loaded old values meanwhile"
-                      : step->now == NULL            ? "it was deleted meanwhile"
-                      : step->then == NULL           ? "it was created meanwhile"
-                                                     : "it was changed meanwhile";
+    const char *why = describe_difference(step);
 
     return rollback_add_consequence(plan,
         &(struct rollback_consequence){

@@ -102,12 +102,22 @@ static enum rollback_health judge(struct subject *subject)
 
 /* -- All workloads ----------------------------------------------------------------------------- */
 
+static const char *health_phrase(enum rollback_health health)
+{
+    switch (health) {
+    case ROLLBACK_FAILED:
+        return " failed";
+    case ROLLBACK_WAITING:
+        return " was not healthy in time";
+    default:
+        return "";
+    }
+}
+
 static struct bytes describe(
     const struct subject *subject, const struct object_key *key, enum rollback_health health)
 {
-    const char *verb = health == ROLLBACK_FAILED    ? " failed"
-                       : health == ROLLBACK_WAITING ? " was not healthy in time"
-                                                    : "";
+    const char *verb = health_phrase(health);
 
     return text_format(subject->arena, "%.*s/%.*s%s%.*s%s (%.*s)",
         TEXT_OF(subject->kind != NULL ? bytes_of_string(subject->kind->singular) : key->resource),

@@ -220,6 +220,14 @@ static void assess_volume(
         TEXT_OF(lookup_key(step->volume).name), risk);
 }
 
+static const char *why_unavailable(const struct object *object, const struct doc *volume)
+{
+    if (object == NULL) {
+        return "no longer exists";
+    }
+    return is_being_reclaimed(volume) ? "is being deleted" : "was taken by another claim";
+}
+
 void rollback_claim_undelete(struct rollback_planner *planner,
     const struct rollback_subject *subject, struct rollback_step *step)
 {
@@ -267,9 +275,6 @@ void rollback_claim_undelete(struct rollback_planner *planner,
         rollback_add_note(tree, step,
             text_format(tree->arena, "volume %.*s %s: the claim comes back without its data",
                 TEXT_OF(name),
-                trash.object != NULL          ? trash.obstacle
-                : object == NULL              ? "no longer exists"
-                : is_being_reclaimed(&volume) ? "is being deleted"
-                                              : "was taken by another claim"));
+                trash.object != NULL ? trash.obstacle : why_unavailable(object, &volume)));
     }
 }

@@ -105,9 +105,14 @@ bool rollback_is_admission_rule(const struct schema_kind *kind)
 
 int rollback_rank(const struct schema_kind *kind)
 {
-    const enum kind_order order = kind_order_of(kind);
-
-    return order == KIND_ORDER_SCOPES ? 0 : order == KIND_ORDER_ACCOUNTS ? 1 : 2;
+    switch (kind_order_of(kind)) {
+    case KIND_ORDER_SCOPES:
+        return 0;
+    case KIND_ORDER_ACCOUNTS:
+        return 1;
+    default:
+        return 2;
+    }
 }
 
 static int compare(const void *a, const void *b)

@@ -110,9 +110,10 @@ static enum phase phase_of(const struct rollback_step *step)
     if (step->kind->custom != NULL || rollback_is_workload(step->kind)) {
         return PHASE_WORKLOADS;
     }
-    return step->kind->builtin == KIND_NAMESPACE ? PHASE_NAMESPACES
-           : step->allocates                     ? PHASE_ALLOCATIONS
-                                                 : PHASE_DATA;
+    if (step->kind->builtin == KIND_NAMESPACE) {
+        return PHASE_NAMESPACES;
+    }
+    return step->allocates ? PHASE_ALLOCATIONS : PHASE_DATA;
 }
 
 /* -- Steps that stay together ------------------------------------------------------------------ */

@@ -59,9 +59,13 @@ static const char *exclusion_by_kind(const struct rollback_subject *subject)
     case KIND_CSI_NODE:
         return "its node reports the drivers that run there";
     case KIND_NODE:
-        return is_changed             ? "a Node is rolled back only if you name it"
-               : subject->now == NULL ? "a Node returns when its machine joins again"
-                                      : "a rollback removes no Node: use kubectl delete";
+        if (is_changed) {
+            return "a Node is rolled back only if you name it";
+        }
+        if (subject->now == NULL) {
+            return "a Node returns when its machine joins again";
+        }
+        return "a rollback removes no Node: use kubectl delete";
     case KIND_PERSISTENT_VOLUME:
         return "a PersistentVolume is rolled back only if you name it";
     case KIND_CONFIG_MAP:

@@ -24,6 +24,15 @@ struct object_key rollback_scope_key(const struct rollback_scope *scope)
         .name = scope->name};
 }
 
+/* NULL is the end of a list, and sorts last. */
+static int compare_keys(const struct object *was, const struct object *is)
+{
+    if (was == NULL) {
+        return 1;
+    }
+    return is == NULL ? -1 : bytes_compare(object_key_encoded(was), object_key_encoded(is));
+}
+
 /* Plan all objects of a kind; an empty `namespace` means all namespaces. */
 static enum err plan_kind(
     struct rollback_planner *planner, const struct schema_kind *kind, struct bytes namespace)
@@ -42,9 +51,7 @@ static enum err plan_kind(
     was = view_list_next(&then);
     is = view_list_next(&now);
     while (err == ERR_OK && (was != NULL || is != NULL)) {
-        int order = was == NULL  ? 1
-                    : is == NULL ? -1
-                                 : bytes_compare(object_key_encoded(was), object_key_encoded(is));
+        int order = compare_keys(was, is);
         struct rollback_subject subject = {
             .kind = kind, .then = order <= 0 ? was : NULL, .now = order >= 0 ? is : NULL};
         struct object_key key;
@@ -332,9 +339,13 @@ static enum err describe(struct rollback *rollback, const struct rollback_source
 
     step.then = view_get(source->then, &step.key);
     step.now = view_get(source->now, &step.key);
-    step.verb = step.now == NULL    ? ROLLBACK_UNDELETE
-                : step.then == NULL ? ROLLBACK_DELETE
-                                    : ROLLBACK_RESTORE;
+    if (step.now == NULL) {
+        step.verb = ROLLBACK_UNDELETE;
+    } else if (step.then == NULL) {
+        step.verb = ROLLBACK_DELETE;
+    } else {
+        step.verb = ROLLBACK_RESTORE;
+    }
     if (step.verb == ROLLBACK_RESTORE && rollback_is_terminating(step.then) &&
         !rollback_is_terminating(step.now)) {
         step.verb = ROLLBACK_DELETE;

@@ -170,6 +170,14 @@ static struct doc metric_to_v1(struct tree *tree, const struct doc *metric)
     return result;
 }
 
+static const char *target_type(const struct doc *target)
+{
+    if (HAS(target, MetricTarget.averageUtilization)) {
+        return "Utilization";
+    }
+    return HAS(target, MetricTarget.averageValue) ? "AverageValue" : "Value";
+}
+
 static struct doc metric_from_v1(struct tree *tree, const struct doc *metric)
 {
     const struct source *source = source_of(metric);
@@ -190,10 +198,7 @@ static struct doc metric_from_v1(struct tree *tree, const struct doc *metric)
     }
     target = tree_member(&fields, "target");
     if (target != NULL) {
-        SET_FIELD(tree, target, MetricTarget.type,
-            doc_text(HAS(target, MetricTarget.averageUtilization) ? "Utilization"
-                     : HAS(target, MetricTarget.averageValue)     ? "AverageValue"
-                                                                  : "Value"));
+        SET_FIELD(tree, target, MetricTarget.type, doc_text(target_type(target)));
     }
     if (from != NULL) {
         tree_set(tree, &result, source->name, fields);

@@ -138,6 +138,20 @@ static struct doc user_of(struct tree *tree, const struct admission_caller *call
     return user;
 }
 
+static const char *propagation_name(const struct removal_options *removal)
+{
+    switch (removal->propagation) {
+    case REMOVAL_ORPHAN:
+        return "Orphan";
+    case REMOVAL_FOREGROUND:
+        return "Foreground";
+    case REMOVAL_BACKGROUND:
+        return "Background";
+    default:
+        return "";
+    }
+}
+
 static struct doc options_of(const struct admission_chain *chain)
 {
     static const char *const kinds[] = {"CreateOptions", "UpdateOptions", "DeleteOptions"};
@@ -165,11 +179,8 @@ static struct doc options_of(const struct admission_chain *chain)
             tree, &options, DeleteOptions.gracePeriodSeconds, doc_int(removal->grace_seconds));
     }
     if (!HAS(&options, DeleteOptions.orphanDependents)) {
-        tree_set_some(tree, &options, "propagationPolicy",
-            bytes_of_string(removal->propagation == REMOVAL_ORPHAN       ? "Orphan"
-                            : removal->propagation == REMOVAL_FOREGROUND ? "Foreground"
-                            : removal->propagation == REMOVAL_BACKGROUND ? "Background"
-                                                                         : ""));
+        tree_set_some(
+            tree, &options, "propagationPolicy", bytes_of_string(propagation_name(removal)));
     }
     return options;
 }

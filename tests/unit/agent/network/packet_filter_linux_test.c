@@ -185,7 +185,9 @@ static void reach(void **cmocka_state, const char *does_bridge_filter, const cha
     listener = bridge_rig_listen(node.rig, node.first, &port);
     serve(&node, more, names->first, port);
     for (int i = 0; i < 3; i++) {
-        const char *path = i == 0 ? node.second : i == 1 ? node.first : NULL;
+        const char *const paths[] = {node.second, node.first, NULL};
+        const char *path = paths[i];
+
         bridge_rig_assert_connects(node.rig, path, names->service, 80, listener);
         bridge_rig_assert_connects(node.rig, path, names->node, NODE_PORT, listener);
     }

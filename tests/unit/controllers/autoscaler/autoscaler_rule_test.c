@@ -10,6 +10,14 @@ enum { TENTH = AUTOSCALER_NANOS / 10 };
 static const struct autoscaler_target half = {
     .is_percent = true, .value = 50, .more = TENTH, .less = TENTH};
 
+static enum autoscaler_part part_at(unsigned i, unsigned ready, unsigned unready)
+{
+    if (i < ready) {
+        return AUTOSCALER_COUNTS;
+    }
+    return i < ready + unready ? AUTOSCALER_UNREADY : AUTOSCALER_MISSING;
+}
+
 /* Return the desired replicas if each ready pod uses `used` of its request of 1000. */
 static int64_t count(unsigned ready, unsigned unready, unsigned missing, int64_t used)
 {
@@ -18,11 +26,8 @@ static int64_t count(unsigned ready, unsigned unready, unsigned missing, int64_t
     unsigned all = ready + unready + missing;
 
     for (unsigned i = 0; i < all; i++) {
-        pods[i] = (struct autoscaler_pod){.part = i < ready             ? AUTOSCALER_COUNTS
-                                                  : i < ready + unready ? AUTOSCALER_UNREADY
-                                                                        : AUTOSCALER_MISSING,
-            .used = used,
-            .requested = 1000};
+        pods[i] = (struct autoscaler_pod){
+            .part = part_at(i, ready, unready), .used = used, .requested = 1000};
     }
     assert_int_equal(autoscaler_rule_count(pods, all, &half, all, &outcome), ERR_OK);
     return outcome.replicas;
@@ -166,12 +171,10 @@ TEST(a_full_history_does_not_shorten_the_stabilization_window)
         int64_t wanted[STEPS], current = 0;
 
         for (int i = 0; i < STEPS; i++, bounds.now_s += STEP_S) {
+            const int noise = i % 200 == 0 ? 100 : i * 7 % 11;
             int64_t replicas;
 
-            wanted[i] = 5000 - (shape != 2 ? i : 0) +
-                        (shape == 1        ? 0
-                            : i % 200 == 0 ? 100
-                                           : i * 7 % 11);
+            wanted[i] = 5000 - (shape != 2 ? i : 0) + (shape == 1 ? 0 : noise);
             current = i == 0 ? wanted[0] : current;
             replicas = autoscaler_rule_decide(&memory, &bounds, current, wanted[i]).replicas;
             assert_in_range(

@@ -93,7 +93,13 @@ static void change_pod(void)
         tree_set(&tree, metadata, "deletionTimestamp", now);
         tree_set(&tree, metadata, "deletionGracePeriodSeconds", doc_int(30));
     }
-    report(pod, choice < 9 ? "Running" : choice < 14 ? "Failed" : "Succeeded");
+    if (choice < 9) {
+        report(pod, "Running");
+    } else if (choice < 14) {
+        report(pod, "Failed");
+    } else {
+        report(pod, "Succeeded");
+    }
 }
 
 static void change_randomly(const char *spec, const char *restart_policy)

@@ -152,7 +152,13 @@ TEST(after_any_changes_a_pass_decides_as_one_without_a_memory)
         for (unsigned left = 1 + roll(&dice, 2); left > 0; left--) {
             const unsigned action = roll(&dice, 8);
 
-            (action < 5 ? toggle_pod : action < 6 ? change_node : toggle_other)(&rig, &dice);
+            if (action < 5) {
+                toggle_pod(&rig, &dice);
+            } else if (action < 6) {
+                change_node(&rig, &dice);
+            } else {
+                toggle_other(&rig, &dice);
+            }
         }
         if (roll(&dice, 4) == 0) {
             (void)paper_cluster_step(&rig.cluster); /* Its commands may meet a conflict. */

@@ -64,6 +64,14 @@ static const char *release_of(uint64_t revision)
 
 #define assert_release(revision, expected) assert_string_equal(release_of(revision), expected)
 
+static const char *sign_of(const struct release_change *change)
+{
+    if (change->is_creation) {
+        return "+";
+    }
+    return change->is_deletion ? "-" : "~";
+}
+
 /* The description, with "members": the names of the changed objects. NULL if it is not found. */
 static const struct doc *resolve(const char *text)
 {
@@ -89,11 +97,7 @@ static const struct doc *resolve(const char *text)
 
         assert_int_equal(object_key_decode(change->key, &key), ERR_OK);
         if (change->role != RELEASE_RECORD) {
-            members = FORMAT("%s%s%.*s", members,
-                change->is_creation   ? "+"
-                : change->is_deletion ? "-"
-                                      : "~",
-                TEXT_OF(key.name));
+            members = FORMAT("%s%s%.*s", members, sign_of(change), TEXT_OF(key.name));
         }
     }
     *result = release_describe(yaml_doc_tree(), release);

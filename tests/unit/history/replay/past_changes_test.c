@@ -70,9 +70,13 @@ static void write_entry(struct bytes put, struct bytes delta)
     for (uint32_t i = 0; i < count; i++) {
         uint64_t turn = dice_below(&dice, 10);
 
-        operations[i] = turn < 5   ? operation_put("", turn == 0 ? 0 : ANY_REVISION, put)
-                        : turn < 9 ? operation_delta("", ANY_REVISION, delta)
-                                   : operation_delete("", ANY_REVISION);
+        if (turn < 5) {
+            operations[i] = operation_put("", turn == 0 ? 0 : ANY_REVISION, put);
+        } else if (turn < 9) {
+            operations[i] = operation_delta("", ANY_REVISION, delta);
+        } else {
+            operations[i] = operation_delete("", ANY_REVISION);
+        }
         operations[i].key = draw_key(names[i]);
     }
     rig.user = users[user];

@@ -158,7 +158,13 @@ TEST_WITH(retention_keeps_every_point_since_the_cutoff, setup, teardown)
                 backup_history_find(&history, &(struct when){.time_ms = 10 * cutoff}, &range));
             assert_true(range.base.index <= cutoff && range.end.index == 60);
         }
-        assert_int_equal(catalog.count, cutoff < 22 ? 15 : cutoff < 45 ? 11 : 5);
+        if (cutoff < 22) {
+            assert_int_equal(catalog.count, 15);
+        } else if (cutoff < 45) {
+            assert_int_equal(catalog.count, 11);
+        } else {
+            assert_int_equal(catalog.count, 5);
+        }
     }
 }
 

@@ -14,8 +14,16 @@ enum use { UNUSED, USED, RUNNING, ONE_ADDRESS };
 
 static void on_port(void *data, const struct host_port *port)
 {
+    enum use *use = data;
+
     assert_int_equal(port->key, 80);
-    *(enum use *)data = port->ip != NULL ? ONE_ADDRESS : port->is_running ? RUNNING : USED;
+    if (port->ip != NULL) {
+        *use = ONE_ADDRESS;
+    } else if (port->is_running) {
+        *use = RUNNING;
+    } else {
+        *use = USED;
+    }
 }
 
 TEST(the_ports_of_placed_pods_are_in_use)

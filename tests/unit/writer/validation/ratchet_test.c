@@ -55,7 +55,13 @@ static enum err write_object(
         .created_revision = UINT64_MAX,
         .revision = UINT64_MAX,
         .body = object_body(stored)});
-    writing.restored = writer == ROLLBACK ? stored : writer == PLAN ? planned : NULL;
+    if (writer == ROLLBACK) {
+        writing.restored = stored;
+    } else if (writer == PLAN) {
+        writing.restored = planned;
+    } else {
+        writing.restored = NULL;
+    }
     object = validation_case_object(&arena, kind, yaml);
     if (before == NULL) {
         err = ratchet_validate_new(&writing, kind, &object);

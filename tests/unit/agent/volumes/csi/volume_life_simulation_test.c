@@ -80,14 +80,21 @@ static void step(struct world *world, enum volume_action finished, enum csi_outc
     }
 }
 
+static enum csi_outcome draw_outcome(struct world *world)
+{
+    if (world->is_driver_down) {
+        return CSI_OUTCOME_NOT_SENT;
+    }
+    if (world->has_faults && one_in(world, 2)) {
+        return (enum csi_outcome)(CSI_OUTCOME_UNCERTAIN + env_sim_random(world->sim, 4));
+    }
+    return CSI_OUTCOME_DONE;
+}
+
 /* Let the driver handle the call. An uncertain one may have taken effect. */
 static enum csi_outcome serve(struct world *world, enum volume_action call)
 {
-    enum csi_outcome outcome =
-        world->is_driver_down ? CSI_OUTCOME_NOT_SENT
-        : world->has_faults && one_in(world, 2)
-            ? (enum csi_outcome)(CSI_OUTCOME_UNCERTAIN + env_sim_random(world->sim, 4))
-            : CSI_OUTCOME_DONE;
+    enum csi_outcome outcome = draw_outcome(world);
     bool has_effect =
         outcome == CSI_OUTCOME_DONE || (outcome == CSI_OUTCOME_UNCERTAIN && one_in(world, 2));
 
