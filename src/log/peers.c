@@ -233,9 +233,10 @@ static void on_closed(void *data, struct link *link, const struct error *error)
     } else if (channel->way == TO_IMAGES) {
         peer->image_retry_ms = now_ms + PEERS_RECONNECT_MAX_MS / 4;
     }
-    /* Who ends closes all its connections. Where ours stands it only makes its own anew. */
+    /* Who ends closes all its connections. Where ours stands it only makes its own anew. It also
+     * does that when it accepts our new one, whose outcome will tell. */
     if (channel->way == TO ||
-        (channel->way == FROM && !is_up(peer, TO) && !is_up(peer, TO_HEALTH))) {
+        (channel->way == FROM && peer->channels[TO].link == NULL && !is_up(peer, TO_HEALTH))) {
         tell_down(peer, was_ready, is_gone);
     }
 }
