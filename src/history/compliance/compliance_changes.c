@@ -49,7 +49,8 @@ static struct author author_of_record(const struct doc *record, bool seems_autom
 static bool is_edit(const struct past_change *change)
 {
     return change->origin != NULL && !text_is(change->origin->request.verb, "delete") &&
-           !text_is(change->origin->request.subresource, "status");
+           !text_is(change->origin->request.subresource, "status") &&
+           !text_is(change->origin->request.subresource, "binding");
 }
 
 static struct author find_author(

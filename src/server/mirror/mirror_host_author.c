@@ -11,8 +11,9 @@
 #include "history/replay/authors/authorship.h"
 #include "history/replay/entries/marker.h"
 #include "schema/field/field.h"
-#include "server/mirror/mirror_write.h"
+#include "server/mirror/mirror_routine.h"
 #include "state/mirror.h"
+#include "state/object_peek.h"
 
 #define UNKNOWN "unknown"
 #define SYSTEM_ACCOUNT "system:serviceaccount:kube-system:"
@@ -121,15 +122,25 @@ static void take_manager(const struct doc *entry, struct mirror_author *author)
     }
 }
 
+static bool is_terminating(const struct view *view, struct bytes namespace)
+{
+    const struct object_key key = {.resource = bytes_of_string("namespaces"), .name = namespace};
+    const struct object *object = namespace.size > 0 ? view_get(view, &key) : NULL;
+
+    return object != NULL && object_peek_has(object, "metadata", "deletionTimestamp");
+}
+
 static void set_unknown_author(
-    const struct mirror_write *write, bool is_routine, struct mirror_author *author)
+    const struct mirror_routine_change *change, struct mirror_author *author)
 {
     author->actor.method = bytes_of_string(MIRROR_BY_NONE);
     author->actor.user = bytes_of_string(UNKNOWN);
-    if (write->is_status_only) {
+    if (change->write->is_status_only) {
         author->origin.request.subresource = bytes_of_string("status");
+    } else if (mirror_routine_is_binding(change)) {
+        author->origin.request.subresource = bytes_of_string("binding");
     }
-    if (is_routine) {
+    if (mirror_routine_includes(change)) {
         author->causes.reactor = author->actor.user;
     }
 }
@@ -299,8 +310,9 @@ static void check_arrival(struct mirror_host *host, const struct mirror_change *
 }
 
 /* Returns the value for LATE_AUTHORS_ANNOTATION; empty if later records are of no use. */
-static struct bytes attribute(struct mirror_host *host, const struct mirror_change *change,
-    const struct mirror_write_versions *versions, struct tree *tree, struct mirror_author *author)
+static struct bytes attribute(struct mirror_host *host, const struct view *view,
+    const struct mirror_change *change, const struct mirror_write_versions *versions,
+    struct tree *tree, struct mirror_author *author)
 {
     static const char *const verbs[] = {[MIRROR_AUDIT_CREATE] = "create",
         [MIRROR_AUDIT_UPDATE] = "update",
@@ -328,7 +340,9 @@ static struct bytes attribute(struct mirror_host *host, const struct mirror_chan
     if (write.manager != NULL) {
         take_manager(write.manager, author);
     } else {
-        set_unknown_author(&write, mirror_write_is_routine(&write, versions, &query.key), author);
+        set_unknown_author(&(struct mirror_routine_change){&write, versions, &query.key,
+                               is_terminating(view, query.key.namespace)},
+            author);
     }
     take_candidates(tree, &found, author);
     return awaits_audit(author) && !past_scope_is_periodic(&query.key)
@@ -336,9 +350,9 @@ static struct bytes attribute(struct mirror_host *host, const struct mirror_chan
                : bytes_of(NULL, 0);
 }
 
-enum err mirror_host_find_author(struct mirror_host *host, const struct mirror_change *change,
-    const struct doc *before, const struct doc *after, struct arena *arena,
-    struct mirror_author *out_author)
+enum err mirror_host_find_author(struct mirror_host *host, const struct view *view,
+    const struct mirror_change *change, const struct doc *before, const struct doc *after,
+    struct arena *arena, struct mirror_author *out_author)
 {
     const struct mirror_write_versions versions = {before, after,
         mirror_skew_latest(&host->skew, change->seen_ms),
@@ -365,7 +379,7 @@ enum err mirror_host_find_author(struct mirror_host *host, const struct mirror_c
         out_author->origin.request.reason = bytes_of_string("older than the mirror");
     } else {
         tree_set_some(&tree, &annotations, LATE_AUTHORS_ANNOTATION,
-            attribute(host, change, &versions, &tree, out_author));
+            attribute(host, view, change, &versions, &tree, out_author));
     }
     if (annotations.count > 0) {
         out_author->origin.annotations = pack_doc(&tree, &annotations);

@@ -143,7 +143,7 @@ MUST_USE enum err mirror_host_store_audit(
 /* -- mirror_host_author.c ---------------------------------------------------------------------- */
 
 /* `before` and `after` are the stored bodies, or NULL. Fails with ERR_NO_MEMORY or ERR_TOO_BIG. */
-MUST_USE enum err mirror_host_find_author(struct mirror_host *host,
+MUST_USE enum err mirror_host_find_author(struct mirror_host *host, const struct view *view,
     const struct mirror_change *change, const struct doc *before, const struct doc *after,
     struct arena *arena, struct mirror_author *out_author);
 

@@ -275,7 +275,8 @@ static enum err record_put(struct draft *draft, struct mirror_change **pointer)
     }
     draft->writing.is_heartbeat = old != NULL && change->kind != NULL &&
                                   object_heartbeat_is(&draft->writing.tree, &draft->key, &doc, old);
-    TRY(mirror_host_find_author(draft->host, change, old, &doc, &draft->arena, &draft->author));
+    TRY(mirror_host_find_author(
+        draft->host, draft->view, change, old, &doc, &draft->arena, &draft->author));
     TRY(add_put(draft, change->uid, &doc));
     return propose(draft, pointer);
 }
@@ -301,7 +302,7 @@ static enum err record_deletion(struct draft *draft, struct mirror_change **poin
         TRY(custom_writing_drop_definition(&draft->writing, draft->before, &definition));
     }
     TRY(mirror_host_find_author(
-        draft->host, change, &draft->old, NULL, &draft->arena, &draft->author));
+        draft->host, draft->view, change, &draft->old, NULL, &draft->arena, &draft->author));
     return propose(draft, pointer);
 }
 

@@ -23,25 +23,26 @@ static bool is_contained(const struct doc *a, const struct doc *b, const char *c
     return true;
 }
 
-static bool differs(const struct doc *a, const struct doc *b, const char *const *ignored)
+bool mirror_write_differs(const struct doc *a, const struct doc *b, const char *const *ignored)
 {
     return !is_contained(a, b, ignored) || !is_contained(b, a, ignored);
 }
 
-static bool changes_spec(const struct mirror_write_versions *versions)
+bool mirror_write_changes_spec(const struct mirror_write_versions *versions)
 {
     static const char *const ignored[] = {"metadata", "status", NULL};
 
-    return differs(versions->before, versions->after, ignored);
+    return mirror_write_differs(versions->before, versions->after, ignored);
 }
 
-static bool changes_metadata(const struct mirror_write_versions *versions, bool counts_finalizers)
+bool mirror_write_changes_metadata(
+    const struct mirror_write_versions *versions, bool counts_finalizers)
 {
     static const char *const ignored[] = {
         "finalizers", "generation", "managedFields", "resourceVersion", NULL};
 
-    return differs(GET(versions->before, Object.metadata), GET(versions->after, Object.metadata),
-        ignored + counts_finalizers);
+    return mirror_write_differs(GET(versions->before, Object.metadata),
+        GET(versions->after, Object.metadata), ignored + counts_finalizers);
 }
 
 /* The newest time at which the source is known to have written the object. */
@@ -57,8 +58,7 @@ static uint64_t last_written_ms(const struct doc *object)
     return newest_ms;
 }
 
-/* When the deletion was requested; 0 if it was not. */
-static uint64_t deleted_ms(const struct doc *object)
+uint64_t mirror_write_deleted_ms(const struct doc *object)
 {
     const uint64_t time_ms = mirror_time_ms(GET(object, Object.metadata), "deletionTimestamp");
     const uint64_t grace = (uint64_t)GET_INT(object, Object.metadata.deletionGracePeriodSeconds);
@@ -70,13 +70,13 @@ static void describe_update(
     const struct mirror_write_versions *versions, struct arena *arena, struct mirror_write *write)
 {
     const struct doc *manager = mirror_manager_find(versions->before, versions->after, arena);
-    const bool is_spec = changes_spec(versions);
+    const bool is_spec = mirror_write_changes_spec(versions);
     const bool is_status = TEXT_IS(manager, ManagedFieldsEntry.subresource, "status");
     const bool has_new_status = !doc_is_equal(
         doc_lookup(versions->before, "status"), doc_lookup(versions->after, "status"));
 
     write->request.type = MIRROR_AUDIT_UPDATE;
-    write->is_status_only = !is_spec && !changes_metadata(versions, true);
+    write->is_status_only = !is_spec && !mirror_write_changes_metadata(versions, true);
     write->manager = is_status && is_spec ? NULL : manager;
     if (write->manager != NULL && is_status) {
         write->request.part = MIRROR_AUDIT_STATUS;
@@ -89,7 +89,7 @@ static void describe_update(
 static uint64_t describe_request(
     const struct mirror_write_versions *versions, struct arena *arena, struct mirror_write *write)
 {
-    const uint64_t was_deleted_ms = deleted_ms(versions->before);
+    const uint64_t was_deleted_ms = mirror_write_deleted_ms(versions->before);
 
     if (versions->before == NULL) {
         write->request.type = MIRROR_AUDIT_CREATE;
@@ -101,12 +101,13 @@ static uint64_t describe_request(
         write->request.type = MIRROR_AUDIT_FINALIZE;
         return 0;
     }
-    if (versions->after == NULL || (was_deleted_ms == 0 && deleted_ms(versions->after) != 0) ||
+    if (versions->after == NULL ||
+        (was_deleted_ms == 0 && mirror_write_deleted_ms(versions->after) != 0) ||
         GET_INT(versions->before, Object.metadata.deletionGracePeriodSeconds) !=
             GET_INT(versions->after, Object.metadata.deletionGracePeriodSeconds)) {
         write->request.type = MIRROR_AUDIT_DELETE;
         write->ends_deletion = was_deleted_ms != 0;
-        return write->ends_deletion ? 0 : deleted_ms(versions->after);
+        return write->ends_deletion ? 0 : mirror_write_deleted_ms(versions->after);
     }
     describe_update(versions, arena, write);
     return versions->is_listed ? 0 : mirror_time_ms(write->manager, "time");
@@ -154,28 +155,4 @@ struct mirror_write mirror_write_describe(
         write.request.to_ms = latest_ms;
     }
     return write;
-}
-
-bool mirror_write_is_routine(const struct mirror_write *write,
-    const struct mirror_write_versions *versions, const struct object_key *key)
-{
-    static const char *const managed[] = {
-        "controllerrevisions", "endpointslices", "jobs", "pods", "replicasets", NULL};
-    static const char *const groups[] = {"", "apps", "batch", "discovery.k8s.io", NULL};
-    const struct doc *object = versions->after != NULL ? versions->after : versions->before;
-    bool has_controller = false;
-
-    FOR_EACH (owner, GET(object, Object.metadata.ownerReferences)) {
-        has_controller |= GET_BOOL(owner, OwnerReference.controller);
-    }
-    if (!has_controller || write->is_status_only) {
-        return has_controller;
-    }
-    if (!schema_list_has(groups, key->group) || !schema_list_has(managed, key->resource)) {
-        return false;
-    }
-    return write->request.type == MIRROR_AUDIT_DELETE ||
-           write->request.type == MIRROR_AUDIT_FINALIZE ||
-           (write->request.type == MIRROR_AUDIT_UPDATE && !changes_spec(versions) &&
-               !changes_metadata(versions, false));
 }

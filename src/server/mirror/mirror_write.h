@@ -30,8 +30,15 @@ struct mirror_write {
 struct mirror_write mirror_write_describe(
     const struct mirror_write_versions *versions, struct arena *arena);
 
-/* Whether a change without an author is the everyday work of the object's controller. */
-bool mirror_write_is_routine(const struct mirror_write *write,
-    const struct mirror_write_versions *versions, const struct object_key *key);
+/* Whether two objects differ in a member that the NULL-terminated list `ignored` does not name. */
+bool mirror_write_differs(const struct doc *a, const struct doc *b, const char *const *ignored);
+
+/* Everything but the metadata and the status counts as the spec. */
+bool mirror_write_changes_spec(const struct mirror_write_versions *versions);
+bool mirror_write_changes_metadata(
+    const struct mirror_write_versions *versions, bool counts_finalizers);
+
+/* When the deletion was requested; 0 if it was not. */
+uint64_t mirror_write_deleted_ms(const struct doc *object);
 
 #endif

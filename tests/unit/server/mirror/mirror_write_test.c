@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/mirror/mirror_write.h"
 
+#include "server/mirror/mirror_routine.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -23,7 +24,7 @@ static bool is_routine(const struct mirror_write *write, const char *resource)
 {
     const struct object_key key = object_key_of("apps", resource, "shop", "a");
 
-    return mirror_write_is_routine(write, &versions, &key);
+    return mirror_routine_includes(&(struct mirror_routine_change){write, &versions, &key, false});
 }
 
 TEST(a_late_change_has_the_time_of_the_source)
