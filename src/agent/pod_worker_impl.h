@@ -112,10 +112,11 @@ struct pod_worker {
     struct api_request *forget_request;
     struct arena sent_arena; /* Of the status that was sent last. */
     struct doc sent;
-    uint64_t sent_revision;  /* Of the Pod with it; 0: not told yet. */
-    uint64_t incarnation;    /* Of the cluster that has received a whole status. */
-    uint64_t quiet_until_ms; /* No status is sent before; loop clock. */
-    uint64_t retry_ms;       /* Pause before the status is sent again. */
+    uint64_t sent_revision;      /* Of the Pod with it; 0: not told yet. */
+    uint64_t incarnation;        /* Of the cluster that has received a whole status. */
+    uint64_t quiet_until_ms;     /* No status is sent before; loop clock. */
+    uint64_t retry_ms;           /* Pause before the status is sent again. */
+    uint64_t refusal_warning_ms; /* From when refused writes are logged; 0: none was refused. */
 };
 
 /* Feed the life and carry out its orders. */

@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "base/trace.h"
 
-enum { RETRY_FIRST_MS = 200, RETRY_MAX_MS = 10000, PATH_SIZE = 1024 };
+enum { RETRY_FIRST_MS = 200, RETRY_MAX_MS = 10000, WATCH_LAG_MS = 10000, PATH_SIZE = 1024 };
 
 static void make_path(const struct pod_worker *worker, const char *subresource, char *out_path)
 {
@@ -17,6 +17,22 @@ static void make_path(const struct pod_worker *worker, const char *subresource, 
 
     snprintf(out_path, PATH_SIZE, "/api/v1/namespaces/%.*s/pods/%.*s%s", TEXT_OF(spec->namespace),
         TEXT_OF(spec->name), subresource);
+}
+
+/* The API refuses a write to a pod that is gone or has a successor of the same name, and the watch
+ * may tell us that only afterwards. So a refusal is a fault only if it lasts. */
+static enum trace_level level_of_failure(
+    struct pod_worker *worker, const struct api_outcome *outcome)
+{
+    uint64_t now_ms = env_now_ms(worker->shared.env);
+
+    if (outcome->code != 403 && outcome->code != 409 && outcome->code != 422) {
+        return TRACE_WARNING;
+    }
+    if (worker->refusal_warning_ms == 0) {
+        worker->refusal_warning_ms = now_ms + WATCH_LAG_MS;
+    }
+    return now_ms < worker->refusal_warning_ms ? TRACE_DEBUG : TRACE_WARNING;
 }
 
 /* -- Forgetting -------------------------------------------------------------------------------- */
@@ -36,7 +52,8 @@ static void on_forgotten(void *data, const struct api_outcome *outcome)
         outcome->result == ERR_CONFLICT) {
         return; /* The watch tells when it is gone. */
     }
-    trace(TRACE_WARNING, "agent", "cannot delete pod %s: %s", worker->uid, outcome->text);
+    trace(level_of_failure(worker, outcome), "agent", "cannot delete pod %s: %s", worker->uid,
+        outcome->text);
 }
 
 static void forget(struct pod_worker *worker)
@@ -89,13 +106,14 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
     worker->status_request = NULL;
     if (outcome->result == ERR_OK || outcome->result == ERR_NOT_FOUND) {
         worker->retry_ms = 0;
+        worker->refusal_warning_ms = 0;
         worker->sent_revision = revision_of(outcome->doc);
         worker->is_status_due = true; /* Our copy may be as new already, and say something else. */
         pod_worker_wake(worker);
         return;
     }
-    trace(TRACE_WARNING, "agent", "cannot update the status of pod %s: %s", worker->uid,
-        outcome->text);
+    trace(level_of_failure(worker, outcome), "agent", "cannot update the status of pod %s: %s",
+        worker->uid, outcome->text);
     if (outcome->code == 413 && worker->retry_ms == 0) {
         event_recorder_warn(worker->shared.recorder, (struct event_about){.kind = "Pod"},
             &worker->copy->doc, "FailedStatusUpdate", "with its status the pod exceeds 2 MiB");

@@ -379,7 +379,10 @@ static void fail_task(struct crew_job *job, enum err err, struct note *warning)
     job->task->is_conflict = crew_is_conflict(err);
     job->task->is_warned = warning != NULL;
     job->task->error = err;
-    report(job, err, warning);
+    /* Without a refusal, the namespace is terminating, and the object is about to be deleted. */
+    if (err != ERR_FORBIDDEN || warning != NULL || job->reconcile.refusal.why.size > 0) {
+        report(job, err, warning);
+    }
 }
 
 static void finish_reconcile(struct crew_job *job)

@@ -65,6 +65,7 @@ foreach(name past up streams debug mistakes lost_node cut_off slow_clients
         pull_secrets sealed renewal rollback node history autoscaling)
     e2e_test(${name} ${name})
 endforeach()
+e2e_test(no_warnings host/no_warnings)
 e2e_test(incidents incidents)
 add_test(NAME e2e/outages COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/outages/run.py
     $<TARGET_FILE:reckon> --settle 10 allow-policy-deleted password-half-rotated remote-flag)

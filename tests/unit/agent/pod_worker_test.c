@@ -16,6 +16,7 @@
 #include "support/api_rig.h"
 #include "support/network_paper.h"
 #include "support/runtime_paper.h"
+#include "support/trace_record.h"
 #include "support/volumes_paper.h"
 #include "support/wire_vector.h"
 
@@ -169,11 +170,41 @@ static void evict(struct runtime_paper *paper)
         "Pod ephemeral local storage usage exceeds the total limit of containers 3Mi. ");
 }
 
+/* The number of warnings about the next status, which the API refuses with `refusal`. */
+static unsigned count_warnings(enum err refusal)
+{
+    struct buffer lines;
+    unsigned count;
+
+    trace_record_start(&lines);
+    rig.read_refusal = rig.propose_refusal = refusal;
+    worker->retry_ms = 0;
+    while (worker->retry_ms == 0) {
+        worker->sent = doc_null();
+        worker->is_status_due = true;
+        pod_worker_wake(worker);
+        posix_world_run_for(&rig.world, 1);
+    }
+    count = trace_record_count(&lines, "warning: agent: cannot update the status");
+    trace_record_stop(&lines);
+    return count;
+}
+
+static void only_a_lasting_refusal_is_a_warning(void)
+{
+    assert_int_equal(count_warnings(ERR_FORBIDDEN), 0);
+    assert_int_not_equal(count_warnings(ERR_QUOTA), 0);
+    worker->refusal_warning_ms = 1;
+    assert_int_not_equal(count_warnings(ERR_FORBIDDEN), 0);
+    worker->retry_ms = 0;
+}
+
 /* The pod is deleted while the API refuses everything with 507: the final DELETE is still sent. */
 static void delete_at_the_quota(void)
 {
     const struct pod_life *life = pod_worker_life(worker);
 
+    only_a_lasting_refusal_is_a_warning();
     rig.read_refusal = rig.propose_refusal = ERR_QUOTA;
     while (worker->retry_ms == 0) {
         worker->sent = doc_null();

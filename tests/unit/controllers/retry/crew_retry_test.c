@@ -204,5 +204,6 @@ TEST_WITH(a_terminating_namespace_stalls_nothing, setup, teardown)
     result = ERR_FORBIDDEN;
     start(1);
     pass_seconds(90);
+    assert_int_equal(rig.failures, 0); /* Nothing is logged. */
     assert_int_equal(report().stalled, 0);
 }
