@@ -76,7 +76,8 @@ static enum err append_host_ports(const struct table *table, struct buffer *buff
         }
         err = err == ERR_OK ? append(buffer, "    %s daddr %s return\n", table->family, dns) : err;
     }
-    for (struct list *link = pods->next; link != pods && err == ERR_OK; link = link->next) {
+    /* Newest first: a port is free once its pod is deleted by force, although that still stops. */
+    for (struct list *link = pods->prev; link != pods && err == ERR_OK; link = link->prev) {
         err = append_ports(table, buffer, LIST_ITEM(link, struct pod_record, link));
     }
     return err == ERR_OK ? append(buffer, "  }\n") : err;

@@ -253,16 +253,19 @@ static enum err find_endpoint_nodes(struct pass *pass, const struct object *serv
 }
 
 /* List the addresses of the families in `set`, for all ready nodes or only those with an
- * endpoint. */
+ * endpoint. A new machine can have the address of a Node that still exists. */
 static struct doc list_addresses(struct pass *pass, unsigned set, bool is_local_only)
 {
-    struct doc ingress = doc_array();
+    struct doc ingress = doc_array(), listed = doc_object();
 
     for (uint32_t i = 0; i < pass->nodes_count * FAMILIES && ingress.count < ADDRESSES_MAX; i++) {
         const struct node *node = &pass->nodes[i / FAMILIES];
         const struct doc *address = &node->ingress[i % FAMILIES];
+        const struct bytes ip = GET_TEXT(address, LoadBalancerIngress.ip);
+
         if ((set >> i % FAMILIES & 1) != 0 && address->type != DOC_NULL &&
-            (!is_local_only || node->has_endpoint)) {
+            (!is_local_only || node->has_endpoint) && doc_get(&listed, ip) == NULL) {
+            tree_set_bytes(&pass->tree, &listed, ip, doc_bool(true));
             tree_append(&pass->tree, &ingress, *address);
         }
     }
@@ -587,4 +590,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor service_lb_reactor = {
-    .name = "service-lb-controller", .version = 10, .on_change = on_change, .react = react};
+    .name = "service-lb-controller", .version = 11, .on_change = on_change, .react = react};

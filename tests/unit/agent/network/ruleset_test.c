@@ -49,6 +49,35 @@ static void host_ports_and_masquerade_are_one_transaction(void **cmocka_state)
     buffer_deinit(&text);
 }
 
+static void a_host_port_goes_to_the_newest_pod(void **cmocka_state)
+{
+    static const char *const addresses[] = {"10.244.1.7", "10.244.1.8"};
+    static const struct network_port port = {NETWORK_TCP, 8080, 80, NULL};
+    const struct network_pod pod = {.pod_uid = "uid", .ports = &port, .ports_count = 1};
+    struct pod_record *records[2] = {0};
+    struct list pods;
+    struct ruleset ruleset = {.bridge = "reckon0", .pods = &pods};
+    struct buffer text = {.size_max = 1 << 16};
+    struct error error;
+    (void)cmocka_state;
+
+    list_init(&pods);
+    assert_true(cidr_read("10.244.1.0/24", &ruleset.pod_cidr));
+    assert_true(cidr_read("10.244.0.0/16", &ruleset.cluster));
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(pod_record_create(&pod, &records[i], &error), ERR_OK);
+        assert_true(cidr_read_address(addresses[i], &records[i]->address));
+        list_push_back(&pods, &records[i]->link);
+    }
+    assert_int_equal(ruleset_write(&ruleset, &text), ERR_OK);
+    assert_int_equal(buffer_append(&text, "", 1), ERR_OK);
+    assert_non_null(strstr((const char *)text.base,
+        "dnat to 10.244.1.8:80\n    tcp dport 8080 dnat to 10.244.1.7:80\n"));
+    pod_record_destroy(&records[0]);
+    pod_record_destroy(&records[1]);
+    buffer_deinit(&text);
+}
+
 static void a_buffer_that_is_too_small_is_said(void **cmocka_state)
 {
     struct list pods;
@@ -68,6 +97,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(host_ports_and_masquerade_are_one_transaction),
+        cmocka_unit_test(a_host_port_goes_to_the_newest_pod),
         cmocka_unit_test(a_buffer_that_is_too_small_is_said),
     };
 

@@ -83,6 +83,20 @@ TEST_WITH(a_service_gets_the_addresses_of_the_ready_nodes, setup, teardown)
     assert_string_equal(address("web", "0"), "10.0.0.12");
 }
 
+TEST_WITH(an_address_of_two_nodes_is_listed_once, setup, teardown)
+{
+    put_node("a", "10.0.0.11", "own");
+    put_node("b", "10.0.0.12", "own");
+    put_node("c", "10.0.0.11", "own");
+    put_service("web", 80, "");
+    assert_string_equal(address("web", "0"), "10.0.0.11");
+    assert_string_equal(address("web", "1"), "10.0.0.12");
+    assert_string_equal(address("web", "2"), "");
+    crew_rig_drop(&rig, "nodes", "a");
+    crew_rig_settle(&rig);
+    assert_string_equal(address("web", "1"), "10.0.0.11");
+}
+
 TEST_WITH(the_addresses_are_of_the_families_that_the_service_has, setup, teardown)
 {
     crew_rig_put(&rig,
