@@ -187,27 +187,26 @@ static void requeue_after(struct pass *pass, uint64_t delay_ms)
 /* -- Volumes of the node's pods ---------------------------------------------------------------- */
 
 /* Whether the volume needs a VolumeAttachment. It does not if the driver has neither a CSIDriver
- * nor an entry in the node's CSINode. An existing attachment is kept even while the driver is being
- * replaced. */
+ * nor an entry in the node's CSINode. An existing attachment is kept while the CSIDriver is
+ * missing, as when the driver is being replaced. */
 static enum err needs_attaching(
     const struct pass *pass, const char *name, struct bytes driver, bool *out_needs)
 {
-    struct object_key key = object_key_of(GROUP, "volumeattachments", "", name);
+    struct object_key key = lookup_cluster_key(KIND_CSI_DRIVER, driver);
     const struct object *object;
     const struct doc *required;
     struct doc doc;
-    enum err err;
+    enum err err = lookup_object(pass->input, &key, &doc, &object);
 
-    *out_needs = view_get(pass->input->view, &key) != NULL;
-    if (*out_needs) {
-        return ERR_OK;
-    }
-    key = lookup_cluster_key(KIND_CSI_DRIVER, driver);
-    err = lookup_object(pass->input, &key, &doc, &object);
     if (err != ERR_OK || object != NULL) {
         required = GET(&doc, CSIDriver.spec.attachRequired);
         *out_needs = object != NULL && (required == NULL || required->boolean);
         return err;
+    }
+    key = object_key_of(GROUP, "volumeattachments", "", name);
+    *out_needs = view_get(pass->input->view, &key) != NULL;
+    if (*out_needs) {
+        return ERR_OK;
     }
     key = lookup_cluster_key(KIND_CSI_NODE, pass->node);
     err = lookup_object(pass->input, &key, &doc, &object);
@@ -653,4 +652,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_attachment_reactor = {
-    .name = "attachdetach-controller", .version = 6, .on_change = on_change, .react = react};
+    .name = "attachdetach-controller", .version = 7, .on_change = on_change, .react = react};

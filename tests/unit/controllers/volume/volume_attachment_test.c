@@ -193,6 +193,21 @@ TEST_WITH(a_volume_that_needs_no_attachment_gets_none, setup, teardown)
     assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 1);
 }
 
+TEST_WITH(an_unmounted_volume_is_detached_if_its_driver_no_longer_attaches, setup, teardown)
+{
+    volume_rig_pod(&rig, "p", "c", ", nodeName: n1");
+    crew_rig_drop(&rig, "csidrivers", "d");
+    unmount("n1");
+    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 1);
+    put_node("n1", "True", "");
+    crew_rig_put(&rig, "{apiVersion: storage.k8s.io/v1, kind: CSIDriver, metadata: {name: d}, "
+                       "spec: {attachRequired: false}}");
+    crew_rig_settle(&rig);
+    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 1);
+    unmount("n1");
+    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 0);
+}
+
 TEST_WITH(an_ephemeral_volume_is_attached_after_another_node_detaches_it, setup, teardown)
 {
     struct doc attachment;
