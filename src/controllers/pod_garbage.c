@@ -6,6 +6,9 @@
  * node may be about to come, or its agent lives and registers it again while containers run on. A
  * node that is there counts as gone, for pods that are to end, where it is not ready and somebody
  * vouches by the out-of-service taint that it is off (Kubernetes, "Node Shutdowns").
+ *
+ * A key can also be that of a deleted pod that never had a node, and that a finalizer keeps. It
+ * fails after a delay, in which most finalizers are removed.
  */
 #include <string.h>
 
@@ -19,11 +22,11 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
-enum { REMOVED_MAX = 500, QUARANTINE_MS = 40000 };
+enum { REMOVED_MAX = 500, QUARANTINE_MS = 40000, UNSCHEDULED_MS = 5000, MS_PER_S = 1000 };
 
 static const struct pod_disruption node_deleted = {
     .reason = "DeletionByPodGC", .message = "PodGC: node no longer exists", .is_failure = true};
-static const struct pod_disruption node_shut_down = {.is_failure = true};
+static const struct pod_disruption failed = {.is_failure = true};
 
 /* A finalizer keeps the pod, and its controller waits for a final phase that no node will set. */
 static bool needs_final_phase(const struct object *pod)
@@ -32,6 +35,12 @@ static bool needs_final_phase(const struct object *pod)
 
     return object_peek_has(pod, "metadata", "finalizers") && !text_is(phase, "Failed") &&
            !text_is(phase, "Succeeded");
+}
+
+static bool is_deleted_unscheduled(const struct object *pod)
+{
+    return pod != NULL && object_peek_has(pod, "metadata", "deletionTimestamp") &&
+           object_peek_text(pod, "spec", "nodeName").size == 0 && needs_final_phase(pod);
 }
 
 static bool may_be_out_of_service(const struct object *node)
@@ -51,7 +60,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
     if (kind->builtin == KIND_NODE && change->after == NULL) {
         reactor_hear(touch, change_key(change));
-    } else if (kind->builtin == KIND_NODE && may_be_out_of_service(change->after)) {
+    } else if ((kind->builtin == KIND_NODE && may_be_out_of_service(change->after)) ||
+               (kind->builtin == KIND_POD && is_deleted_unscheduled(change->after))) {
         reactor_touch(touch, change_key(change));
     } else if (kind->builtin == KIND_POD && change->after != NULL && change->before != NULL &&
                needs_final_phase(change->before) &&
@@ -116,6 +126,24 @@ static enum err find_off(const struct reactor_input *input, const struct object 
     return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
+static enum err fail_unscheduled(
+    const struct reactor_input *input, const struct object *pod, struct reaction *reaction)
+{
+    int64_t deleted_s;
+    uint64_t due_ms;
+
+    if (!is_deleted_unscheduled(pod)) {
+        return ERR_OK;
+    }
+    deleted_s = lookup_seconds(object_peek_text(pod, "metadata", "deletionTimestamp"));
+    due_ms = (uint64_t)(deleted_s > 0 ? deleted_s : 0) * MS_PER_S + UNSCHEDULED_MS;
+    if (input->now_ms < due_ms) {
+        reaction->again_ms = due_ms;
+        return ERR_OK;
+    }
+    return pod_disruption_mark(input, pod, &failed, reaction);
+}
+
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct object_key key;
@@ -124,6 +152,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     bool is_off = false;
     enum err err = object_key_decode(input->key, &key);
 
+    if (err == ERR_OK && text_is(key.resource, "pods")) {
+        return fail_unscheduled(input, view_get(input->view, &key), out_reaction);
+    }
     node = err == ERR_OK ? view_get(input->view, &key) : NULL;
     if (node != NULL) {
         err = find_off(input, node, &is_off);
@@ -145,12 +176,12 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         if (is_off && !object_peek_has(pod, "metadata", "deletionTimestamp")) {
             continue;
         }
-        err = needs_final_phase(pod) ? pod_disruption_mark(input, pod,
-                                           is_off ? &node_shut_down : &node_deleted, out_reaction)
-                                     : remove_pod(input, pod, out_reaction);
+        err = needs_final_phase(pod)
+                  ? pod_disruption_mark(input, pod, is_off ? &failed : &node_deleted, out_reaction)
+                  : remove_pod(input, pod, out_reaction);
     }
     return err;
 }
 
 const struct reactor pod_garbage_reactor = {
-    .name = "pod-garbage-collector", .version = 6, .on_change = on_change, .react = react};
+    .name = "pod-garbage-collector", .version = 7, .on_change = on_change, .react = react};

@@ -45,6 +45,8 @@ static enum err delete_pod(struct job_pass *pass, struct job_pod *pod, bool is_c
     record_event(pass, "SuccessfulDelete", "Deleted", pod->facts.name);
     pod->is_deleted = true;
     pod->is_ending = pod->facts.node.size > 0;
+    /* Without a node it is not terminating, but the Job must not finish before it is counted. */
+    pass->is_more |= is_counted && pod->is_tracked && !pod->is_ending;
     pass->active--;
     pass->ready -= pod->facts.is_ready;
     pass->terminating += pod->is_ending;

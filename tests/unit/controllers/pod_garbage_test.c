@@ -106,12 +106,40 @@ static void who_is_to_end_on_a_node_that_is_off_has_ended(void **cmocka_state)
     assert_int_equal(crew_rig_count(&rig, "pods"), 1);
 }
 
+static void assert_phase(const char *name, const char *phase)
+{
+    struct doc pod = crew_rig_get(&rig, "pods", name);
+
+    assert_string_equal(crew_rig_text(&rig, &pod, "status.phase"), phase);
+}
+
+static void a_deleted_pod_without_a_node_fails(void **cmocka_state)
+{
+#define POD(metadata, spec)                                                                        \
+    "{apiVersion: v1, kind: Pod, metadata: {finalizers: [example.com/f], " metadata                \
+    "}, spec: {" spec "containers: [{name: c, image: i}]}, status: {phase: Pending}}"
+#define DELETED ", deletionTimestamp: '2026-01-01T00:00:00Z', deletionGracePeriodSeconds: 0"
+    (void)cmocka_state;
+    crew_rig_put(&rig, "{apiVersion: v1, kind: Node, metadata: {name: node1}}");
+    crew_rig_put(&rig, POD("name: deleted" DELETED, ""));
+    crew_rig_put(&rig, POD("name: bound" DELETED, "nodeName: node1, "));
+    crew_rig_put(&rig, POD("name: waiting", ""));
+    crew_rig_wait(&rig, 4000);
+    assert_phase("deleted", "Pending");
+    crew_rig_wait(&rig, 2000);
+    assert_phase("deleted", "Failed");
+    assert_phase("bound", "Pending");
+    assert_phase("waiting", "Pending");
+    assert_true(crew_is_idle(rig.crew));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(pods_of_a_node_that_stays_away_go),
         TEST(pods_stay_where_the_agent_registers_its_node_again),
+        TEST(a_deleted_pod_without_a_node_fails),
         TEST(a_young_pod_waits_for_its_node),
         TEST(who_is_to_end_on_a_node_that_is_off_has_ended),
     };

@@ -316,6 +316,7 @@ TEST_WITH(a_job_ends_at_its_deadline_and_is_deleted_after_its_ttl, setup, teardo
     crew_rig_wait(&rig, 31 * SECOND);
     assert_true(has_condition("Failed", "True", "DeadlineExceeded"));
     assert_int_equal(count_open(), 0);
+    assert_string_equal(job("status.failed"), "1"); /* Although the pod had no node. */
     crew_rig_wait(&rig, 50 * SECOND);
     assert_string_equal(job("metadata.deletionTimestamp"), "");
     assert_string_equal(job("metadata.name"), "j");
