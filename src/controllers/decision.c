@@ -42,7 +42,8 @@ static void tell_refusal(const struct writing *writing, const struct decision *d
         (writing->is_denied || (failure->code == 403 && failure->causes_count == 0))) {
         out_refusal->why = failure->message;
     } else if (err == ERR_INVALID && writing->issues.count > 0 &&
-               issues_status(&writing->issues, decision->schema, metadata_told_name(&decision->doc),
+               issues_status(&writing->issues, decision->schema,
+                   metadata_told_name(&decision->doc, decision->kind == DECISION_CREATE),
                    writing->source.arena, &status) == ERR_OK) {
         out_refusal->why = tree_text(&status, "message");
     }

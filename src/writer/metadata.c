@@ -66,13 +66,13 @@ void metadata_set_revision(struct tree *tree, struct doc *object, uint64_t revis
     SET_FIELD(tree, object, Object.metadata, result);
 }
 
-struct bytes metadata_told_name(const struct doc *object)
+struct bytes metadata_told_name(const struct doc *object, bool is_new)
 {
     const struct doc *metadata = doc_get(object, bytes_of_string("metadata"));
     struct bytes name = GET_TEXT(metadata, ObjectMeta.name);
     struct bytes prefix = GET_TEXT(metadata, ObjectMeta.generateName);
 
-    return prefix.size > 0 && prefix.size + SUFFIX_SIZE == name.size &&
+    return is_new && prefix.size > 0 && prefix.size + SUFFIX_SIZE == name.size &&
                    memcmp(prefix.base, name.base, prefix.size) == 0
                ? prefix
                : name;

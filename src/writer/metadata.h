@@ -28,8 +28,8 @@ void metadata_set(struct tree *tree, struct doc *object, const struct metadata *
 /* Set the resourceVersion of an object that has been through metadata_set(). */
 void metadata_set_revision(struct tree *tree, struct doc *object, uint64_t revision);
 
-/* Return the name to use in an error message about a new object. For a generated name this is only
- * the generateName, because the suffix changes with every attempt. */
-struct bytes metadata_told_name(const struct doc *object);
+/* Return the name to use in an error message about an object. For a new one with a generated name
+ * this is only the generateName, because the suffix changes with every attempt. */
+struct bytes metadata_told_name(const struct doc *object, bool is_new);
 
 #endif

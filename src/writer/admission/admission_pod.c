@@ -29,9 +29,11 @@ enum {
     FILE_MODE = 0644
 };
 
-static struct failure forbid(struct tree *tree, const struct doc *pod, struct bytes why)
+static struct failure forbid(struct tree *tree, const struct admission_pod *admission,
+    const struct doc *pod, struct bytes why)
 {
-    return failure_forbidden(tree->arena, builtin_kind(KIND_POD), metadata_told_name(pod), why);
+    return failure_forbidden(
+        tree->arena, builtin_kind(KIND_POD), metadata_told_name(pod, !admission->is_update), why);
 }
 
 /* -- The service account ----------------------------------------------------------------------- */
@@ -196,7 +198,7 @@ static enum err fill_account(struct tree *tree, const struct admission_pod *admi
     bool is_there;
 
     if (object == NULL && !text_is(name, "default")) {
-        *out_failure = forbid(tree, pod,
+        *out_failure = forbid(tree, admission, pod,
             text_format(tree->arena,
                 "error looking up service account %.*s/%.*s: serviceaccount \"%.*s\" not found",
                 TEXT_OF(admission->namespace), TEXT_OF(name), TEXT_OF(name)));
@@ -269,7 +271,7 @@ static enum err fill_classes(struct tree *tree, const struct admission_pod *admi
         err = admission_priority_fill(tree, admission->view, spec, &why);
     }
     if (err == ERR_FORBIDDEN) {
-        *out_failure = forbid(tree, pod, why);
+        *out_failure = forbid(tree, admission, pod, why);
     }
     return err;
 }
@@ -387,7 +389,8 @@ enum err admission_pod_check_security(struct tree *tree, const struct admission_
     struct bytes text = pod_security_evaluate(tree, &security, pod);
 
     if (tree->err == ERR_OK && text.size > 0) {
-        *out_failure = forbid(tree, pod, text_format(tree->arena, "violates %.*s", TEXT_OF(text)));
+        *out_failure =
+            forbid(tree, admission, pod, text_format(tree->arena, "violates %.*s", TEXT_OF(text)));
         return ERR_FORBIDDEN;
     }
     return tree->err;
@@ -442,7 +445,7 @@ enum err admission_pod_fill(struct tree *tree, const struct admission_pod *admis
     admission_plugins_pull_always(tree, admission->view, NULL, spec);
     why = admission_plugins_select_nodes(tree, admission->view, admission->namespace, spec);
     if (why.size > 0) {
-        *out_failure = forbid(tree, pod, why);
+        *out_failure = forbid(tree, admission, pod, why);
         return ERR_FORBIDDEN;
     }
     return tree->err;
@@ -482,7 +485,7 @@ enum err admission_pod_check(struct tree *tree, const struct admission_pod *admi
     why = admission_limits_check_pod(tree, &limits, pod);
     TRY(tree->err);
     if (why.size > 0) {
-        *out_failure = forbid(tree, pod, why);
+        *out_failure = forbid(tree, admission, pod, why);
         return ERR_FORBIDDEN;
     }
     return admission_pod_check_security(tree, admission, pod, out_failure);

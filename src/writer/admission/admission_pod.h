@@ -25,6 +25,7 @@ struct admission_pod {
     struct bytes namespace;
     struct bytes user;   /* Who writes the pod; Pod Security may exempt them. */
     struct bytes suffix; /* Five random characters for the token volume's name. */
+    bool is_update;
 };
 
 /*

@@ -173,7 +173,8 @@ static enum err check_pod(const struct admission *admission)
     struct writing *writing = admission->writing;
     struct admission_pod pod = {.view = writing->source.view,
         .namespace = GET_TEXT(admission->object, Object.metadata.namespace),
-        .user = writing->source.caller.user};
+        .user = writing->source.caller.user,
+        .is_update = true};
 
     TRY(check_containers(admission));
     if (is_same(admission, FIELD(Pod.spec.containers)) &&

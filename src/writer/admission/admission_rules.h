@@ -28,8 +28,8 @@ static inline enum err admission_forbid(const struct admission *admission, struc
 {
     struct writing *writing = admission->writing;
 
-    writing->failure = failure_forbidden(
-        writing->source.arena, admission->kind, metadata_told_name(admission->object), why);
+    writing->failure = failure_forbidden(writing->source.arena, admission->kind,
+        metadata_told_name(admission->object, admission->old == NULL), why);
     return ERR_FORBIDDEN;
 }
 

@@ -58,6 +58,7 @@ TEST(a_generated_name_is_reported_by_its_prefix)
         struct doc object;
         assert_int_equal(
             doc_json_decode(bytes_of_string(cases[i].json), &arena, &object, NULL), ERR_OK);
-        assert_true(bytes_are_equal(metadata_told_name(&object), bytes_of_string(cases[i].told)));
+        assert_true(
+            bytes_are_equal(metadata_told_name(&object, true), bytes_of_string(cases[i].told)));
     }
 }

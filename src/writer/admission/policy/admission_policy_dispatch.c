@@ -34,7 +34,7 @@ static struct bytes name_of(const struct admission_chain *chain)
     if (request->operation == ADMISSION_CREATE && request->subresource == NULL &&
         (name.size == 0 || chain->writing->source.caller.is_controller)) {
         name = name.size == 0 ? GET_TEXT(request->object, Object.metadata.generateName)
-                              : metadata_told_name(request->object);
+                              : metadata_told_name(request->object, true);
     }
     return name.size > 0 ? name : bytes_of_string("Unknown");
 }

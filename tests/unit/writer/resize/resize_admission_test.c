@@ -15,18 +15,20 @@ static void assert_resize(const char *node, const char *requests, const char *ca
 {
     AUTO(view_release) struct view *view = state_view(rig.state);
     struct bytes yaml = text_format(&rig.arena,
-        "{metadata: {name: a}, spec: {nodeName: '%s', containers: [{resources: {requests: {%s}}}, "
+        "{metadata: {name: a-bcdfg, generateName: a-}, spec: {nodeName: '%s', containers: "
+        "[{resources: {requests: {%s}}}, "
         "{resources: {requests: {%s}}}]}}",
         node, requests, requests);
     struct writing writing = {.source = {.view = view, .arena = &rig.arena}};
     struct doc pod;
     const struct admission admission = {
-        .writing = &writing, .kind = builtin_kind(KIND_POD), .object = &pod};
+        .writing = &writing, .kind = builtin_kind(KIND_POD), .old = &pod, .object = &pod};
 
     assert_int_equal(doc_yaml_decode(yaml, &rig.arena, &pod, NULL), ERR_OK);
     assert_int_equal(resize_admission_check(&admission), cause != NULL ? ERR_FORBIDDEN : ERR_OK);
     assert_true(cause == NULL || (writing.failure.causes_count == 1 &&
                                      text_is(writing.failure.causes[0].reason, cause)));
+    assert_true(cause == NULL || text_begins(writing.failure.message, "pods \"a-bcdfg\" is"));
 }
 
 TEST(a_resize_must_be_possible_on_the_node)
