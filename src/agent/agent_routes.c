@@ -96,14 +96,19 @@ void agent_routes_update(struct agent *agent)
         return;
     }
     routes = arena_alloc_array(&arena, NETWORK_ROUTES_MAX, sizeof *routes);
-    while (routes != NULL && count + 3 + SERVICE_RANGES <= NETWORK_ROUTES_MAX &&
-           reflector_next(agent->routes, &cursor, &key, &node_route)) {
-        if (!text_is(key, agent->options.name)) {
-            count += add_route(&arena, node_route, FIELD(NodeRoute.podCIDR),
-                FIELD(NodeRoute.address), &routes[count]);
-            count += add_route(&arena, node_route, FIELD(NodeRoute.podCIDR6),
-                FIELD(NodeRoute.address6), &routes[count]);
+    while (routes != NULL && reflector_next(agent->routes, &cursor, &key, &node_route)) {
+        if (text_is(key, agent->options.name)) {
+            continue;
         }
+        if (count + 3 + SERVICE_RANGES > NETWORK_ROUTES_MAX) {
+            agent_warn(agent, "FailedToCreateRoute",
+                "some nodes get no route: the limit is about 20,000 pod CIDRs");
+            break;
+        }
+        count += add_route(
+            &arena, node_route, FIELD(NodeRoute.podCIDR), FIELD(NodeRoute.address), &routes[count]);
+        count += add_route(&arena, node_route, FIELD(NodeRoute.podCIDR6), FIELD(NodeRoute.address6),
+            &routes[count]);
     }
     for (int i = 0; i < SERVICE_RANGES && routes != NULL; i++) {
         const struct ip_network *range = &agent->range.networks[i];

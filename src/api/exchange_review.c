@@ -209,6 +209,20 @@ static bool is_self_review(const struct exchange *exchange)
     return text_is(bytes_of_string(exchange->route.kind->kind), "SelfSubjectAccessReview");
 }
 
+/* Why a review that is not allowed may be wrong; empty if the verdict is certain. */
+static struct bytes describe_failure(
+    struct exchange *exchange, enum exchange_verdict verdict, struct bytes reason)
+{
+    if (verdict == EXCHANGE_WEBHOOK_FAILED) {
+        return reason;
+    }
+    return verdict != EXCHANGE_ALLOWED &&
+                   tree_count(tree_at(&exchange->doc, "spec.groups")) > CORE_GROUPS_MAX
+               ? text_format(
+                     &exchange->arena, "RBAC has checked only the first %d groups", CORE_GROUPS_MAX)
+               : bytes_of_string("");
+}
+
 static void answer_access_review(struct exchange *exchange)
 {
     const struct doc *spec = doc_get(&exchange->doc, bytes_of_string("spec"));
@@ -247,7 +261,7 @@ static void answer_access_review(struct exchange *exchange)
     }
     tree_set_some(&tree, &status, "evaluationError",
         access_review_evaluation_error(tree_at(&exchange->doc, "spec"),
-            verdict == EXCHANGE_WEBHOOK_FAILED ? reason : bytes_of_string(""), tree.arena));
+            describe_failure(exchange, verdict, reason), tree.arena));
     answer_review(exchange, &tree, status);
 }
 

@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/trace.h"
+
 #define BLOCK_SIZE 512 /* Of st_blocks, see stat(3type). */
 
 struct walk {
@@ -15,6 +17,7 @@ struct walk {
     dev_t device;
     uint64_t bytes;
     unsigned entries;
+    bool is_too_deep;
 };
 
 /* Go on in the folder, where it can be read and lies on the same file system. */
@@ -55,6 +58,8 @@ static void count(struct walk *walk, int folder, const char *name)
     walk->bytes += (uint64_t)about.st_blocks * BLOCK_SIZE;
     if (walk->depth < DISK_USE_DEPTH_MAX) {
         enter(walk, folder, name);
+    } else {
+        walk->is_too_deep = true;
     }
 }
 
@@ -81,6 +86,11 @@ uint64_t disk_use_count(const char *path, uint64_t *out_files)
             walk.entries++;
             count(&walk, dirfd(folder), entry->d_name);
         }
+    }
+    if (walk.is_too_deep || walk.entries == DISK_USE_ENTRIES_MAX) {
+        trace(TRACE_WARNING, "agent",
+            "the disk usage of %s counts only %u files in %d levels of directories", path,
+            DISK_USE_ENTRIES_MAX, DISK_USE_DEPTH_MAX);
     }
     *out_files = walk.entries + 1;
     return walk.bytes;

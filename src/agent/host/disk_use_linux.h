@@ -4,7 +4,7 @@
  *
  * Thread   any; blocks, for seconds where there are many files.
  * Limit    DISK_USE_ENTRIES_MAX files and folders, DISK_USE_DEPTH_MAX folders inside of each other:
- *          what lies beyond is not counted.
+ *          what lies beyond is not counted, and a warning is logged.
  */
 #ifndef AGENT_HOST_DISK_USE_LINUX_H
 #define AGENT_HOST_DISK_USE_LINUX_H

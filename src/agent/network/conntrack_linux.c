@@ -13,6 +13,7 @@
 
 #include "agent/network/nfnetlink_linux.h"
 #include "base/buffer.h"
+#include "base/trace.h"
 
 enum { TUPLE_MAX = 128 };
 
@@ -211,6 +212,10 @@ static enum err delete_stale(struct search *search, struct error *error)
             err = fail(error);
         }
         buffer_deinit(&search->stale);
+    }
+    if (err == ERR_OK && search->has_more) {
+        trace(TRACE_WARNING, "network", "stale conntrack entries remain after deleting %d",
+            CONNTRACK_PASSES_MAX * CONNTRACK_BATCH_MAX);
     }
     (void)mnl_socket_close(socket);
     return err;

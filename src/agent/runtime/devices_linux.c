@@ -6,17 +6,18 @@
 #include <sys/sysmacros.h>
 
 #include "agent/images/folder_linux.h"
+#include "base/auto.h"
+#include "base/buffer.h"
 #include "base/text.h"
 #include "base/try.h"
 
 struct finder {
     const char *dir;
     struct arena *arena;
-    struct oci_config_device *list;
-    size_t count;
-    const char **directories; /* Relative to `dir`, such as "" and "/net". */
-    size_t directories_count;
-    size_t current; /* Index of the directory being listed. */
+    struct buffer devices;     /* Of struct oci_config_device. */
+    struct buffer directories; /* Pointers to their paths, in the order of listing. */
+    const char *current;       /* Being listed; relative to `dir`, such as "" or "/net". */
+    enum err err;
 };
 
 static const char *join(struct arena *arena, const char *base, const char *between, const char *end)
@@ -50,50 +51,68 @@ static struct oci_config_device device_of(const char *path, const struct stat *s
 static void add(void *data, const char *name)
 {
     struct finder *finder = data;
-    const char *path = join(finder->arena, finder->directories[finder->current], "/", name);
+    const char *path = join(finder->arena, finder->current, "/", name);
     const char *whole = path == NULL ? NULL : join(finder->arena, finder->dir, path, "");
     struct stat status;
 
-    if (whole == NULL || is_own(path) || lstat(whole, &status) != 0) {
+    if (whole == NULL) {
+        finder->err = ERR_NO_MEMORY;
+    }
+    if (finder->err != ERR_OK || is_own(path) || lstat(whole, &status) != 0) {
         return;
     }
-    if (S_ISDIR(status.st_mode) && finder->directories_count < DEVICES_LINUX_DIRECTORIES_MAX) {
-        finder->directories[finder->directories_count++] = path;
+    if (S_ISDIR(status.st_mode)) {
+        finder->err = buffer_append(&finder->directories, (const void *)&path, sizeof path);
+    } else if (S_ISCHR(status.st_mode) || S_ISBLK(status.st_mode)) {
+        struct oci_config_device device = device_of(join(finder->arena, "/dev", path, ""), &status);
+
+        finder->err = device.path == NULL ? ERR_NO_MEMORY
+                                          : buffer_append(&finder->devices, &device, sizeof device);
     }
-    if ((S_ISCHR(status.st_mode) || S_ISBLK(status.st_mode)) && finder->count < DEVICES_LINUX_MAX) {
-        finder->list[finder->count++] = device_of(join(finder->arena, "/dev", path, ""), &status);
-    }
+}
+
+static void finder_deinit(struct finder *finder)
+{
+    buffer_deinit(&finder->devices);
+    buffer_deinit(&finder->directories);
 }
 
 enum err devices_linux_list(const char *dir, struct arena *arena,
     const struct oci_config_device **out_devices, size_t *out_count, struct error *error)
 {
-    struct finder finder = {.dir = dir, .arena = arena};
+    AUTO(finder_deinit)
+    struct finder finder = {.dir = dir,
+        .arena = arena,
+        .current = "",
+        .devices.size_max = arena->size_max,
+        .directories.size_max = arena->size_max};
+    struct oci_config_device *list;
     struct error ignored;
+    size_t count;
 
-    finder.list = arena_alloc_array(arena, DEVICES_LINUX_MAX, sizeof *finder.list);
-    finder.directories =
-        arena_alloc_array(arena, DEVICES_LINUX_DIRECTORIES_MAX, sizeof *finder.directories);
-    if (finder.list == NULL || finder.directories == NULL) {
+    TRY(folder_list(dir, add, &finder, error));
+    for (size_t at = 0; at < finder.directories.size; at += sizeof finder.current) {
+        const char *whole;
+
+        memcpy((void *)&finder.current, finder.directories.base + at, sizeof finder.current);
+        whole = join(arena, dir, finder.current, "");
+        if (whole == NULL) {
+            finder.err = ERR_NO_MEMORY;
+            break;
+        }
+        /* Ignore errors, because a directory can vanish when its device is unplugged. */
+        (void)!folder_list(whole, add, &finder, &ignored);
+    }
+    count = finder.devices.size / sizeof *list;
+    list = finder.err == ERR_OK ? arena_alloc_array(arena, count + 1, sizeof *list) : NULL;
+    if (list == NULL) {
         return error_set(error, ERR_NO_MEMORY, "devices: out of memory");
     }
-    finder.directories[finder.directories_count++] = "";
-    TRY(folder_list(dir, add, &finder, error));
-    while (++finder.current < finder.directories_count) {
-        const char *whole = join(arena, dir, finder.directories[finder.current], "");
-
-        /* Ignore errors, because a directory can vanish when its device is unplugged. */
-        if (whole != NULL) {
-            (void)!folder_list(whole, add, &finder, &ignored);
-        }
+    if (count > 0) {
+        memcpy(list, finder.devices.base, finder.devices.size);
     }
-    for (size_t i = 0; i < finder.count; i++) {
-        if (finder.list[i].path == NULL) {
-            return error_set(error, ERR_NO_MEMORY, "devices: out of memory");
-        }
-    }
-    *out_devices = finder.list;
-    *out_count = finder.count;
+    *out_devices = list;
+    *out_count = count;
     return ERR_OK;
 }
 

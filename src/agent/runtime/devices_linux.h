@@ -5,17 +5,12 @@
  *
  * Owner    the arena.
  * Thread   any; blocks briefly.
- * Limit    DEVICES_LINUX_MAX nodes in DEVICES_LINUX_DIRECTORIES_MAX directories; others are left
- * out.
  */
 #ifndef AGENT_RUNTIME_DEVICES_LINUX_H
 #define AGENT_RUNTIME_DEVICES_LINUX_H
 
 #include "agent/runtime/oci_config.h"
 #include "base/arena.h"
-
-#define DEVICES_LINUX_MAX 1024
-#define DEVICES_LINUX_DIRECTORIES_MAX 256
 
 /* List the devices below `dir` ("/dev") recursively, except for the terminals, shared memory and
  * message queues, which are private to each container. */

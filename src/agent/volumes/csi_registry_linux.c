@@ -49,6 +49,7 @@ struct csi_registry {
     struct plugin *plugins[CSI_REGISTRY_MAX];
     size_t count;
     uint64_t orders;
+    bool has_warned; /* That there is no room for a socket. */
 };
 
 /* -- Calls ------------------------------------------------------------------------------------- */
@@ -60,13 +61,18 @@ static enum err read_topology(struct bytes topology, struct csi_driver *driver, 
     struct protobuf_item segment;
 
     driver->topology_count = 0;
-    while (driver->topology_count < CSI_TOPOLOGY_MAX && csi_call_next(&topology, &segment)) {
+    while (csi_call_next(&topology, &segment)) {
         struct csi_segment *own = &driver->topology[driver->topology_count];
         struct bytes key = csi_call_find(segment.bytes, 1).bytes;
         struct bytes value = csi_call_find(segment.bytes, 2).bytes;
 
         if (segment.number != 1) {
             continue;
+        }
+        if (driver->topology_count == CSI_TOPOLOGY_MAX) {
+            trace(TRACE_WARNING, "agent", "the node gets only %d topology labels of CSI driver %s",
+                CSI_TOPOLOGY_MAX, driver->name);
+            break;
         }
         if (!syntax_is_right(SCHEMA_FORMAT_qualified_name, key) ||
             !syntax_is_right(SCHEMA_FORMAT_label_value, value) ||
@@ -272,6 +278,12 @@ static bool track_socket(struct csi_registry *registry, const char *file, const 
     bool was_registered = false;
 
     if (plugin == NULL) {
+        if (registry->count == CSI_REGISTRY_MAX && !registry->has_warned) {
+            trace(TRACE_WARNING, "agent",
+                "%s has more than %d sockets: ignoring %s and any further ones",
+                registry->directory, CSI_REGISTRY_MAX, file);
+        }
+        registry->has_warned = registry->count == CSI_REGISTRY_MAX;
         plugin = registry->count == CSI_REGISTRY_MAX || strlen(file) >= FILE_MAX
                      ? NULL
                      : calloc(1, sizeof *plugin);

@@ -20,7 +20,7 @@
 #define GROUP "apiregistration.k8s.io"
 #define RESOURCE "apiservices"
 
-enum { GROUPS_MAX = 256, BUNDLE_MAX = 1 << 20 };
+enum { BUNDLE_MAX = 1 << 20 };
 
 /* -- Reading APIServices ----------------------------------------------------------------------- */
 
@@ -63,8 +63,17 @@ struct version {
     bool is_unavailable;
 };
 
+/* Room for the group versions of all APIServices; NULL without memory. */
+static struct version *allocate_versions(struct exchange *exchange)
+{
+    struct view_list list;
+
+    return arena_alloc_array(
+        &exchange->arena, 1 + (list_all(exchange, &list) ? list.left : 0), sizeof(struct version));
+}
+
 /* List the aggregated group versions by descending group priority, then version priority. */
-static uint32_t read_versions(struct exchange *exchange, struct version versions[GROUPS_MAX])
+static uint32_t read_versions(struct exchange *exchange, struct version *versions)
 {
     struct view_list list;
     const struct object *object;
@@ -73,7 +82,7 @@ static uint32_t read_versions(struct exchange *exchange, struct version versions
     if (view_is_mirror(exchange->shared->window.view) || !list_all(exchange, &list)) {
         return 0;
     }
-    while (count < GROUPS_MAX && (object = view_list_next(&list)) != NULL) {
+    while ((object = view_list_next(&list)) != NULL) {
         /* Large APIServices must not use up the request's memory. */
         AUTO(arena_deinit) struct arena scratch = {.size_max = exchange->arena.size_max};
         const struct doc *spec;
@@ -135,9 +144,7 @@ static bool make_group(struct tree *tree, const struct version *versions, uint32
 
 bool exchange_has_undescribed(struct exchange *exchange)
 {
-    struct version *versions =
-        has_any(exchange) ? arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions)
-                          : NULL;
+    struct version *versions = has_any(exchange) ? allocate_versions(exchange) : NULL;
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
 
     for (uint32_t i = 0; i < count; i++) {
@@ -168,7 +175,7 @@ static struct doc *aggregated_group(struct tree *tree, struct doc *items, struct
 
 enum err exchange_add_aggregated(struct exchange *exchange, struct doc *list)
 {
-    struct version *versions = arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions);
+    struct version *versions = allocate_versions(exchange);
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
     struct tree tree = {.arena = &exchange->arena};
 
@@ -205,7 +212,7 @@ static void merge_group(struct tree *tree, struct doc *groups, const struct doc 
 
 enum err exchange_add_registered(struct exchange *exchange, struct doc *list)
 {
-    struct version *versions = arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions);
+    struct version *versions = allocate_versions(exchange);
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
     struct doc *groups = tree_member(list, "groups");
     struct tree tree = {.arena = &exchange->arena};
@@ -226,9 +233,7 @@ enum err exchange_add_registered(struct exchange *exchange, struct doc *list)
 
 enum err exchange_add_openapi_paths(struct exchange *exchange, struct buffer *index)
 {
-    struct version *versions =
-        has_any(exchange) ? arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions)
-                          : NULL;
+    struct version *versions = has_any(exchange) ? allocate_versions(exchange) : NULL;
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
     struct doc doc, paths;
     struct tree tree = {.arena = &exchange->arena};
@@ -283,7 +288,7 @@ void exchange_write_apiservice_metrics(struct exchange *exchange, struct metric_
 
 static void answer_group(struct exchange *exchange, struct bytes name)
 {
-    struct version *versions = arena_alloc_array(&exchange->arena, GROUPS_MAX, sizeof *versions);
+    struct version *versions = allocate_versions(exchange);
     uint32_t count = versions == NULL ? 0 : read_versions(exchange, versions);
     struct doc group;
     struct tree tree = {.arena = &exchange->arena};

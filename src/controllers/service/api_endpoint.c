@@ -26,7 +26,7 @@
 #define NAME "kubernetes"
 #define SKIP_MIRROR "endpointslice.kubernetes.io/skip-mirror"
 
-enum { SERVERS_MAX = 16, SYNC_PERIOD_MS = 1000 };
+enum { SERVERS_MAX = 32 /* As many as a cluster can have. */, SYNC_PERIOD_MS = 1000 };
 
 /* An API server address that pods can reach. */
 struct server {
@@ -318,7 +318,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor api_endpoint_reactor = {.name = "kubernetes-service-controller",
-    .version = 2,
+    .version = 3,
     .user = REACTOR_API_SERVER_USER,
     .simulation = REACTOR_SKIPPED,
     .is_api_server = true,

@@ -156,6 +156,7 @@ static void scan_line(struct calls *calls, struct bytes name, struct bytes line)
         }
         name = mention.host;
     }
+    calls->state->breakage->is_cut |= calls->count == CALLS_MAX;
 }
 
 static void scan(struct calls *calls, struct bytes name, struct bytes text)

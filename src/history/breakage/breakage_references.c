@@ -113,6 +113,7 @@ static void check_removed_keys(struct breakage_state *state,
         breakage_peek(state, before == breakage_get(state, key) ? NULL : before, "data", NULL);
     struct bytes spec = object_peek_value(breakage_get(state, breakage->subject), "spec", NULL);
 
+    breakage->is_cut |= tree_count(&data) > KEYS_MAX;
     for (uint32_t i = 0; i < tree_count(&data) && i < KEYS_MAX; i++) {
         struct bytes name = doc_key(&data.members[i]);
         struct bytes use = text_format(

@@ -171,6 +171,7 @@ static void check_tls(struct breakage_state *state, const struct doc *spec, cons
     } else if (tree_count(hosts) == 0) {
         check_certificate(state, key, BREAKAGE_NO_TEXT);
     }
+    state->breakage->is_cut |= tree_count(hosts) > HOSTS_MAX;
     for (uint32_t i = 0; i < tree_count(hosts) && i < HOSTS_MAX; i++) {
         check_certificate(
             state, key, change_risk_text(&hosts->elements[i], &state->breakage->scratch));
@@ -198,6 +199,7 @@ void breakage_check_ingress(struct breakage_state *state, const struct object *i
     bool is_changed = before != breakage_get(&breakage->after, breakage->subject);
     struct doc spec = breakage_peek(state, ingress, "spec", NULL);
 
+    breakage->is_cut |= is_changed && GET_COUNT(&spec, IngressSpec.rules) > HOSTS_MAX;
     check_backend(state, GET(&spec, IngressSpec.defaultBackend.service));
     FOR_EACH (rule, GET_LIST(&spec, IngressSpec.rules)) {
         FOR_EACH (path, GET_LIST(rule, IngressRule.http.paths)) {

@@ -3,6 +3,7 @@
 #include "api/exchange.h"
 #include "api/identity/review_client.h"
 #include "support/case_text.h"
+#include "support/repeated.h"
 #include "unit/api/access_rig.h"
 
 #define TOKENS "/apis/authentication.k8s.io/v1/tokenreviews"
@@ -59,6 +60,18 @@ ACCESS_TEST(a_malformed_review_is_refused)
     request(ADMIN, "POST", WHO_AM_I "?fieldManager=%01", "{}", 422);
     request(ADMIN, "POST", TOKENS, "spec: {}", 400);
     request(ADMIN, "POST", RULES, "spec: {}", 400);
+}
+
+ACCESS_TEST(a_review_says_if_it_has_too_many_groups)
+{
+    struct arena *arena = yaml_doc_arena();
+
+    request(ADMIN, "POST", ACCESS, repeated_text(arena, "spec: {groups: [<256:g#>], " METRICS "}"),
+        201);
+    assert_says("evaluationError", false);
+    request(ADMIN, "POST", ACCESS, repeated_text(arena, "spec: {groups: [<257:g#>], " METRICS "}"),
+        201);
+    assert_says("only the first 256 groups", true);
 }
 
 ACCESS_TEST(without_an_authorizer_rbac_decides)

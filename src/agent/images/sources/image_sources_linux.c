@@ -11,6 +11,7 @@
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/gate.h"
+#include "base/trace.h"
 #include "base/try.h"
 #include "schema/schema.h"
 
@@ -239,7 +240,13 @@ static enum err run(const struct image_sources *sources, const struct provider *
     for (size_t i = 0; provider->env[i] != NULL; i++) {
         env[count++] = provider->env[i];
     }
-    for (size_t i = 0; i < INHERITED_MAX && environ[i] != NULL; i++) {
+    for (size_t i = 0; environ[i] != NULL; i++) {
+        if (i == INHERITED_MAX) {
+            trace(TRACE_WARNING, "images",
+                "credential provider %s gets only %d of the agent's environment variables",
+                provider->name, INHERITED_MAX);
+            break;
+        }
         env[count++] = environ[i];
     }
     /* API versions and image names need no JSON escaping. */

@@ -91,6 +91,10 @@ struct bytes listening_ports_poll(struct listening_ports *ports, struct arena *a
     list_host_ports(&survey);
     ports->seen = survey.seen;
     if (++ports->polls % LISTENING_PORTS_PERIOD == 0) {
+        if (survey.count == LISTENING_PORTS_MAX) {
+            trace(TRACE_WARNING, "network", "only %d open ports are protected from Services",
+                LISTENING_PORTS_MAX);
+        }
         ports->recent[1] = ports->recent[0];
         ports->recent[0] = (struct port_bitmap){0};
     }

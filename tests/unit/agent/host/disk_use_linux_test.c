@@ -14,6 +14,8 @@
 
 #include <cmocka.h>
 
+#include "support/trace_record.h"
+
 #define FILE_SIZE (1 << 20)
 #define SLACK (FILE_SIZE / 2) /* What the file system needs for folders. */
 
@@ -82,6 +84,8 @@ static void a_folder_that_is_not_there_holds_nothing(void **cmocka_state)
 
 static void folders_may_be_deeper_than_is_looked(void **cmocka_state)
 {
+    struct buffer lines;
+
     (void)cmocka_state;
     write_file("a");
     for (int i = 0; i < 2 * DISK_USE_DEPTH_MAX; i++) {
@@ -89,7 +93,10 @@ static void folders_may_be_deeper_than_is_looked(void **cmocka_state)
         assert_int_equal(chdir("d"), 0);
     }
     write_file("a");
+    trace_record_start(&lines);
     assert_in_range(disk_use_measure(dir), FILE_SIZE, 2 * FILE_SIZE - 1);
+    assert_int_equal(trace_record_count(&lines, "128 levels"), 1);
+    trace_record_stop(&lines);
 }
 
 int main(void)

@@ -49,6 +49,28 @@ TEST(devices_are_found_in_all_directories)
     assert_int_equal(devices_linux_list(dir, &arena, &devices, &count, &error), ERR_NOT_FOUND);
 }
 
+/* /dev/cpu has a directory for each CPU. */
+TEST(a_large_host_has_all_its_devices)
+{
+    enum { CPUS = 1100 };
+    AUTO(arena_deinit) struct arena arena = {.size_max = 4 << 20};
+    char dir[] = "/tmp/reckon-devices-XXXXXX", name[32];
+    const struct oci_config_device *devices;
+    struct error error = {0};
+    size_t count;
+
+    assert_non_null(mkdtemp(dir));
+    for (unsigned i = 0; i < CPUS; i++) {
+        (void)snprintf(name, sizeof name, "%u", i);
+        put(dir, name, S_IFDIR, 0);
+        (void)snprintf(name, sizeof name, "%u/cpuid", i);
+        put(dir, name, S_IFCHR, makedev(203, i));
+    }
+    assert_int_equal(devices_linux_list(dir, &arena, &devices, &count, &error), ERR_OK);
+    assert_int_equal(count, CPUS);
+    assert_int_equal(folder_remove(dir, &error), ERR_OK);
+}
+
 TEST(pod_devices_override_host_devices)
 {
     static const struct oci_config_device of_host[] = {{.path = "/dev/sda"}, {.path = "/dev/sdb"}};

@@ -180,6 +180,25 @@ TEST_WITH(large_api_services_do_not_break_discovery, setup, teardown)
     api_answer_deinit(&answer);
 }
 
+TEST_WITH(discovery_lists_hundreds_of_extension_groups, setup, teardown)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+
+    for (int i = 100; i < 400; i++) {
+        make(SERVICES,
+            (const char *)text_format(&arena,
+                "{\"metadata\":{\"name\":\"v1.g%d.example.com\"},\"spec\":{\"group\":"
+                "\"g%d.example.com\",\"version\":\"v1\",\"groupPriorityMinimum\":100,"
+                "\"versionPriority\":10,\"service\":{\"namespace\":\"one\",\"name\":\"a\"}}}",
+                i, i)
+                .base);
+    }
+    request("GET", "/apis", "", "");
+    assert_int_equal(answer.code, 200);
+    assert_non_null(memmem(answer.text.base, answer.text.size, "g399.example", 12));
+    api_answer_deinit(&answer);
+}
+
 TEST_WITH(unavailable_groups_are_stale_in_aggregated_discovery, setup, teardown)
 {
     const struct doc *items, *last;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/text.h"
 #include "controllers/roster.h"
 #include "schema/tree.h"
 #include "support/crew_rig.h"
@@ -56,6 +57,20 @@ TEST(every_server_is_an_endpoint)
     entries = rig.entries;
     crew_rig_wait(&rig, 5000);
     assert_int_equal(rig.entries, entries);
+    crew_rig_deinit(&rig);
+}
+
+TEST(the_largest_cluster_has_all_its_endpoints)
+{
+    struct crew_rig rig;
+
+    begin(&rig);
+    for (int i = 3; i <= 32; i++) {
+        put_record(&rig, "apiservers", (const char *)text_format(&rig.arena, "%d", i).base,
+            (const char *)text_format(&rig.arena, "10.0.0.%d:6443", i).base, false);
+    }
+    crew_rig_wait(&rig, 1000);
+    assert_int_equal(count_slice(&rig), 32);
     crew_rig_deinit(&rig);
 }
 

@@ -7,6 +7,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "schema/groups/metrics/measurement.h"
+#include "support/repeated.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -104,6 +105,52 @@ static int teardown(void **cmocka_state)
     object_map_deinit(&changed);
     view_release(&before);
     return 0;
+}
+
+/* Whether the check of a change to this object is complete. */
+static bool is_complete_after(const char *group, const char *plural, const char *pattern)
+{
+    AUTO(view_release) struct view *after = NULL;
+    AUTO(breakage_destroy) struct breakage *breakage = NULL;
+
+    view_release(&before);
+    begin_change();
+    put(group, plural, "shop", "web", repeated_text(yaml_doc_arena(), pattern));
+    after = make_view();
+    breakage = breakage_create(&(struct breakage_request){.before = before,
+        .after = after,
+        .changed = &changed,
+        .may_read = may_read,
+        .is_dry_run = true});
+    while (breakage_step(breakage)) {
+    }
+    return breakage_is_complete(breakage);
+}
+
+TEST_WITH(a_check_that_skips_hosts_is_incomplete, setup, teardown)
+{
+    static const char group[] = "networking.k8s.io";
+
+    assert_true(is_complete_after(group, "ingresses", "spec: {rules: [<256:{host: h#}>]}"));
+    assert_false(is_complete_after(group, "ingresses", "spec: {rules: [<257:{host: h#}>]}"));
+    assert_false(is_complete_after(group, "ingresses", "spec: {tls: [{hosts: [<257:h#>]}]}"));
+}
+
+TEST_WITH(a_check_that_skips_keys_is_incomplete, setup, teardown)
+{
+    put("", "configmaps", "shop", "web", "{}");
+    put("apps", "deployments", "shop", "web",
+        WEB("containers: [{name: main, image: app, envFrom: [{configMapRef: {name: web}}]}]"));
+    assert_true(is_complete_after("", "configmaps", "data: {<257:k#: v>}"));
+    assert_false(is_complete_after("", "configmaps", "data: {k1: v}"));
+}
+
+TEST_WITH(a_check_that_skips_calls_is_incomplete, setup, teardown)
+{
+#define CALLS(count)                                                                               \
+    WEB("containers: [{name: c, env: [<" #count ":{name: URL#, value: 'http://web:#'}>]}]")
+    assert_true(is_complete_after("apps", "deployments", CALLS(100)));
+    assert_false(is_complete_after("apps", "deployments", CALLS(200)));
 }
 
 TEST_WITH(a_taint_evicts_pods_that_do_not_tolerate_it_for_good, setup, teardown)
