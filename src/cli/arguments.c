@@ -470,15 +470,16 @@ static const struct subcommand *find_subcommand(int argc, char **argv, int *out_
     return found;
 }
 
-/* "reckon help", with the words of a subcommand or the first one of several. */
+/* "reckon help", with --all, the words of a subcommand or the first one of several. */
 static enum err read_help(int argc, char **argv, struct arguments *out_arguments,
     const struct subcommand **out_subcommand, struct error *error)
 {
     int words;
 
     out_arguments->help = true;
+    out_arguments->all = argc == 1 && strcmp(argv[0], "--all") == 0;
     *out_subcommand = find_subcommand(argc, argv, &words);
-    if (*out_subcommand != NULL || argc == 0) {
+    if (*out_subcommand != NULL || argc == 0 || out_arguments->all) {
         return ERR_OK;
     }
     out_arguments->group = is_group(argv[0]) ? argv[0] : NULL;

@@ -19,12 +19,16 @@ static enum exit_code print(enum err err, const struct buffer *text)
     return EXIT_CODE_OK;
 }
 
-enum exit_code help_command_show(const struct subcommand *subcommand, const char *group)
+enum exit_code help_command_show(
+    const struct subcommand *subcommand, const struct arguments *arguments)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
 
     buffer_init(&text, TEXT_MAX);
-    return print(help_text_write(subcommand, group, &text), &text);
+    if (subcommand == NULL && arguments->all) {
+        return print(help_text_write_all(&text), &text);
+    }
+    return print(help_text_write(subcommand, arguments->group, &text), &text);
 }
 
 enum exit_code run_completion(const struct arguments *arguments)

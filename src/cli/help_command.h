@@ -7,7 +7,8 @@
 
 #include "cli/arguments.h"
 
-/* Print the help of a subcommand, of those of a group, or of all: as help_text_write(). */
-enum exit_code help_command_show(const struct subcommand *subcommand, const char *group);
+/* Print the help of a subcommand, or without one the list that `arguments` ask for. */
+enum exit_code help_command_show(
+    const struct subcommand *subcommand, const struct arguments *arguments);
 
 #endif

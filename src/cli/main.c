@@ -107,13 +107,17 @@ int main(int argc, char **argv)
     if (argv == NULL) {
         return EXIT_CODE_FAILED;
     }
+    if (argc == 1) {
+        (void)help_command_show(NULL, &(struct arguments){0});
+        return EXIT_CODE_USAGE;
+    }
     error_stream_install();
     if (arguments_parse(argc, argv, &arguments, &subcommand, &error) != ERR_OK) {
         print_usage_error(argc, argv, subcommand, &arguments, &error);
         return EXIT_CODE_USAGE;
     }
     if (arguments.help) {
-        return (int)help_command_show(subcommand, arguments.group);
+        return (int)help_command_show(subcommand, &arguments);
     }
     (void)server_user_load();
     typed = arguments;

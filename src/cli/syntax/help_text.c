@@ -9,7 +9,46 @@
 #include "base/text.h"
 #include "cli/output/word_wrap.h"
 
-enum { WIDTH = 80, NAME_COLUMN = 21, FLAG_COLUMN = 26, SECTION_ROW = -1, UNGROUPED_MAX = 25 };
+#define FLAGS_HINT "Run \"reckon SUBCOMMAND --help\" for its flags and examples.\n"
+
+enum { WIDTH = 80, COMMON_COLUMN = 14, NAME_COLUMN = 21, FLAG_COLUMN = 26 };
+enum { SECTION_ROW = -1, UNGROUPED_MAX = 25 };
+
+/* What `reckon --help` lists. It must fit a screen of 40 lines. */
+static const struct {
+    const char *word; /* A subcommand, or the first word of several. NULL: `text` is a heading. */
+    const char *text;
+} common[] = {
+    {NULL, "Get started"},
+    {"up", "run a whole cluster on this machine"},
+    {"init", "set up the first machine of a new cluster"},
+    {"join", "add this machine to a cluster"},
+    {"mirror", "record the history of an existing Kubernetes cluster"},
+    {"kubeconfig", "print a kubeconfig for kubectl"},
+    {NULL, "Find out what changed"},
+    {"incidents", "list outages, the change that caused each, and how to undo it"},
+    {"history", "list who changed an object, a type or a namespace"},
+    {"show", "show one change or release"},
+    {"diff", "show what changed between two revisions or times"},
+    {"blame", "show who set each field of an object"},
+    {"why", "trace an object's state back to the request that caused it"},
+    {"ui", "open the web UI"},
+    {NULL, "Make and undo changes"},
+    {"apply", "apply manifests atomically"},
+    {"revert", "undo one change or release, and keep the later ones"},
+    {"rollback", "roll back an object, a namespace or the cluster"},
+    {"undelete", "restore a deleted object or namespace"},
+    {NULL, "Audit"},
+    {"audit", "report on permissions, Secret reads, images and changes"},
+    {"log", "show, export and verify the audit log"},
+    {NULL, "Operate a cluster"},
+    {"status", "show the status of a server and its cluster"},
+    {"doctor", "check this machine and the cluster, and suggest fixes"},
+    {"member", "list, add and remove servers"},
+    {"token", "create, list and delete join tokens"},
+    {"backup", "save a snapshot, or check a continuous backup"},
+    {"restore", "restore a cluster from a backup"},
+};
 
 /* In a long help text, a flag is in the first group that has a prefix of its name. */
 static const struct {
@@ -150,12 +189,53 @@ static size_t group_of(const char *name)
     return 0;
 }
 
+static bool sets_up_services(const struct subcommand *subcommand)
+{
+    return subcommand->id == SUBCOMMAND_init || subcommand->id == SUBCOMMAND_join;
+}
+
+static bool is_in_example(const struct subcommand *subcommand, const char *name)
+{
+    for (size_t i = 0; i < EXAMPLES; i++) {
+        struct bytes rest = bytes_of_string(examples[i].arguments), word;
+
+        while (examples[i].subcommand == subcommand->id && text_next(&rest, ' ', &word)) {
+            if (text_begins(word, "--") && text_is(bytes_of(word.base + 2, word.size - 2), name)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool is_described_by(enum subcommand_id id, int flag, const char *help)
+{
+    const struct subcommand *other = arguments_subcommand(id);
+
+    return other->has[flag] && strcmp(arguments_flag(other, flag).help, help) == 0;
+}
+
+/* `init` and `join` leave the flags that they only pass on to the help of the services. */
+static bool is_listed(const struct subcommand *subcommand, int flag)
+{
+    const struct arguments_flag own = arguments_flag(subcommand, flag);
+
+    if (!subcommand->has[flag]) {
+        return false;
+    }
+    if (!sets_up_services(subcommand) || flag == FLAG_help || is_in_example(subcommand, own.name)) {
+        return true;
+    }
+    return !is_described_by(SUBCOMMAND_server, flag, own.help) &&
+           !is_described_by(SUBCOMMAND_agent, flag, own.help);
+}
+
 static void add_flags(struct text *text, const struct subcommand *subcommand)
 {
     unsigned count = 0;
 
     for (int i = 0; i < FLAG_COUNT; i++) {
-        count += subcommand->has[i];
+        count += is_listed(subcommand, i);
     }
     for (size_t group = 0; group < FLAG_GROUPS; group++) {
         bool has_title = false;
@@ -164,7 +244,8 @@ static void add_flags(struct text *text, const struct subcommand *subcommand)
             const struct arguments_flag flag = arguments_flag(subcommand, i);
             char term[96];
 
-            if (!subcommand->has[i] || group != (count > UNGROUPED_MAX ? group_of(flag.name) : 0)) {
+            if (!is_listed(subcommand, i) ||
+                group != (count > UNGROUPED_MAX ? group_of(flag.name) : 0)) {
                 continue;
             }
             if (!has_title) {
@@ -173,6 +254,46 @@ static void add_flags(struct text *text, const struct subcommand *subcommand)
             }
             write_flag(&flag, term, sizeof term);
             add_item(text, term, FLAG_COLUMN, flag.help);
+        }
+    }
+}
+
+/* Name the flags of the services that `subcommand` does not take. */
+static void add_service_note(struct text *text, const struct subcommand *subcommand)
+{
+    char note[1024] =
+        "It also takes the flags of \"reckon server --help\" and \"reckon agent --help\", except";
+    const char *separator = "";
+
+    for (int i = 0; i < FLAG_COUNT; i++) {
+        const size_t size = strlen(note);
+
+        if (!subcommand->has[i] && (arguments_subcommand(SUBCOMMAND_server)->has[i] ||
+                                       arguments_subcommand(SUBCOMMAND_agent)->has[i])) {
+            (void)snprintf(note + size, sizeof note - size, "%s --%s", separator,
+                arguments_flag(subcommand, i).name);
+            separator = ",";
+        }
+    }
+    (void)snprintf(note + strlen(note), sizeof note - strlen(note), ".");
+    add(text, "\n");
+    add_wrapped(text, "", note, WORD_WRAP_TEXT);
+}
+
+/* List the subcommands whose first word is `group`. `heading` precedes them, if there are any. */
+static void add_group(struct text *text, const char *heading, const char *group, bool with_hidden)
+{
+    for (int i = 0; i < SUBCOMMAND_COUNT; i++) {
+        const struct subcommand *subcommand = arguments_subcommand((enum subcommand_id)i);
+        const char *words = arguments_is_in_group(subcommand->words, group)
+                                ? subcommand->words
+                                : arguments_alias(subcommand);
+
+        if (arguments_is_in_group(words, group) &&
+            (with_hidden || !help_text_is_hidden(subcommand))) {
+            add(text, "%s", heading);
+            heading = "";
+            add_item(text, words, NAME_COLUMN, subcommand->summary);
         }
     }
 }
@@ -197,20 +318,10 @@ static void add_subcommand_help(struct text *text, const struct subcommand *subc
         }
     }
     add_flags(text, subcommand);
-}
-
-static void add_group_help(struct text *text, const char *group)
-{
-    add(text, "usage: reckon %s SUBCOMMAND [FLAG ...]\n\n", group);
-    for (int i = 0; i < SUBCOMMAND_COUNT; i++) {
-        const struct subcommand *subcommand = arguments_subcommand((enum subcommand_id)i);
-        const char *words = arguments_is_in_group(subcommand->words, group)
-                                ? subcommand->words
-                                : arguments_alias(subcommand);
-        if (arguments_is_in_group(words, group)) {
-            add_item(text, words, NAME_COLUMN, subcommand->summary);
-        }
+    if (sets_up_services(subcommand)) {
+        add_service_note(text, subcommand);
     }
+    add_group(text, "\nRelated subcommands:\n", subcommand->words, false);
 }
 
 static void add_overview(struct text *text)
@@ -235,24 +346,50 @@ static void add_overview(struct text *text)
     }
 }
 
+static void add_common(struct text *text)
+{
+    add(text, "usage: reckon SUBCOMMAND [FLAG ...]\n");
+    for (size_t i = 0; i < sizeof common / sizeof common[0]; i++) {
+        if (common[i].word == NULL) {
+            add(text, "\n%s:\n", common[i].text);
+        } else {
+            add_item(text, common[i].word, COMMON_COLUMN, common[i].text);
+        }
+    }
+    add(text, "\n" FLAGS_HINT "Run \"reckon help --all\" for all subcommands.\n");
+}
+
+static void add_footer(struct text *text)
+{
+    add(text, "\n" FLAGS_HINT "Exit codes:");
+    for (int i = 0; i < EXIT_CODES; i++) {
+        add(text, "%s%d %s%s", i == EXIT_CODE_DAMAGED ? "\n" : " ", i, exit_codes[i],
+            i + 1 < EXIT_CODES ? "," : ".\n");
+    }
+}
+
 enum err help_text_write(const struct subcommand *subcommand, const char *group, struct buffer *out)
 {
     struct text text = {.out = out};
 
     if (subcommand != NULL) {
         add_subcommand_help(&text, subcommand);
-        return text.err;
-    }
-    if (group != NULL) {
-        add_group_help(&text, group);
+    } else if (group != NULL) {
+        add(&text, "usage: reckon %s SUBCOMMAND [FLAG ...]\n", group);
+        add_group(&text, "\n", group, true);
+        add_footer(&text);
     } else {
-        add_overview(&text);
+        add_common(&text);
     }
-    add(&text, "\nRun \"reckon SUBCOMMAND --help\" for its flags and examples.\nExit codes:");
-    for (int i = 0; i < EXIT_CODES; i++) {
-        add(&text, "%s%d %s%s", i == EXIT_CODE_DAMAGED ? "\n" : " ", i, exit_codes[i],
-            i + 1 < EXIT_CODES ? "," : ".\n");
-    }
+    return text.err;
+}
+
+enum err help_text_write_all(struct buffer *out)
+{
+    struct text text = {.out = out};
+
+    add_overview(&text);
+    add_footer(&text);
     return text.err;
 }
 

@@ -19,9 +19,12 @@
 #include "cli/arguments.h"
 
 /* Append the help of `subcommand`. If it is NULL, list the subcommands whose first word is `group`,
- * or all of them by section if `group` is NULL too. Errors as buffer_append(). */
+ * or the common ones if `group` is NULL too. Errors as buffer_append(). */
 MUST_USE enum err help_text_write(
     const struct subcommand *subcommand, const char *group, struct buffer *out);
+
+/* Append the list of all subcommands, by section. Errors as buffer_append(). */
+MUST_USE enum err help_text_write_all(struct buffer *out);
 
 /* Append the man page (man 7 man). Errors as buffer_append(). */
 MUST_USE enum err help_text_write_manual(struct buffer *out);

@@ -218,7 +218,7 @@ static void the_texts_come_from_the_tables(void **cmocka_state)
     assert_true(has(&out, "--listen HOST:PORT"));
     assert_false(has(&out, "--json"));
     buffer_clear(&out);
-    assert_int_equal(help_text_write(NULL, NULL, &out), ERR_OK);
+    assert_int_equal(help_text_write_all(&out), ERR_OK);
     assert_true(has(&out, "member transfer"));
     buffer_clear(&out);
     assert_int_equal(help_text_write_manual(&out), ERR_OK);

@@ -53,6 +53,10 @@ static void the_program_explains_itself_and_names_what_is_wrong(void **cmocka_st
     assert_int_equal(start_program("member add --help"), 0);
     assert_non_null(strstr(rig.out, "--hours HOURS"));
     assert_int_equal(start_program(""), EXIT_CODE_USAGE);
+    assert_non_null(strstr(rig.out, "reckon help --all"));
+    assert_null(strstr(rig.out, "member transfer"));
+    assert_int_equal(start_program("help --all"), 0);
+    assert_non_null(strstr(rig.out, "member transfer"));
     assert_int_equal(start_program("fly"), EXIT_CODE_USAGE);
     assert_non_null(strstr(rig.out, "there is no subcommand \"fly\""));
     assert_int_equal(start_program("member"), EXIT_CODE_USAGE);
