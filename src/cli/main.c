@@ -18,6 +18,7 @@
 #include "cli/envtest/envtest.h"
 #include "cli/help_command.h"
 #include "cli/output/error_stream_linux.h"
+#include "cli/output/object_name.h"
 #include "cli/output/shown_print.h"
 #include "cli/service/server_user_linux.h"
 #include "cli/syntax/completion.h"
@@ -133,5 +134,6 @@ int main(int argc, char **argv)
         return EXIT_CODE_USAGE;
     }
     find_data(subcommand, &arguments, &arena);
+    object_name_set_machine_output(arguments.json || arguments.output != NULL);
     return (int)subcommand->run(&arguments);
 }

@@ -102,7 +102,8 @@ static enum err print_servers(
     } else {
         printf("level %u: servers need version %s or newer\n\n", cluster->level, cluster->version);
         text_table_add_line(
-            &table, (const char *const[]){"SERVER", "ADDRESS", "VERSION", "MAX FORMAT", NULL});
+            &table, (const char *const[]){terminal_style_of(stdout).columns > 0 ? "ID" : "SERVER",
+                        "ADDRESS", "VERSION", "MAX FORMAT", NULL});
     }
     for (uint32_t i = 0; i < status->members_count; i++) {
         const struct version_info *known = &levels->known[i + 1];

@@ -177,9 +177,16 @@ static enum err on_object(void *data, enum list_watch_event event, const struct 
         err = pack(reading, object, &parts, &error);
     }
     if (err != ERR_OK) {
-        findings_add(reading->copy->findings, FINDING_BLOCKER, "%.*s %.*s%s%.*s: %s",
-            TEXT_OF(key.resource), TEXT_OF(key.namespace), key.namespace.size > 0 ? "/" : "",
-            TEXT_OF(key.name), error.code != ERR_OK ? error.text : err_text(err));
+        struct findings *findings = reading->copy->findings;
+        struct arena *names = findings->tree.arena;
+        const struct bytes name =
+            findings->name_of != NULL
+                ? findings->name_of(names, key)
+                : text_format(names, "%.*s %.*s%s%.*s", TEXT_OF(key.resource),
+                      TEXT_OF(key.namespace), key.namespace.size > 0 ? "/" : "", TEXT_OF(key.name));
+
+        findings_add(findings, FINDING_BLOCKER, "%.*s: %s", TEXT_OF(name),
+            error.code != ERR_OK ? error.text : err_text(err));
         return ERR_OK;
     }
     parts.key = object_key_bytes_of(&encoded);

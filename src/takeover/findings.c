@@ -25,12 +25,17 @@ void findings_add(struct findings *findings, enum finding kind, const char *form
     }
 }
 
+static struct bytes default_name(struct arena *arena, struct object_key key)
+{
+    return text_format(arena, "%.*s%s%.*s %.*s%s%.*s", TEXT_OF(key.resource),
+        key.group.size > 0 ? "." : "", TEXT_OF(key.group), TEXT_OF(key.namespace),
+        key.namespace.size > 0 ? "/" : "", TEXT_OF(key.name));
+}
+
 const char *findings_name(struct findings *findings, const struct object *object)
 {
-    struct object_key key = lookup_key(object);
-    struct bytes name = text_format(findings->tree.arena, "%.*s%s%.*s %.*s%s%.*s",
-        TEXT_OF(key.resource), key.group.size > 0 ? "." : "", TEXT_OF(key.group),
-        TEXT_OF(key.namespace), key.namespace.size > 0 ? "/" : "", TEXT_OF(key.name));
+    const findings_name_fn name_of = findings->name_of != NULL ? findings->name_of : default_name;
+    const struct bytes name = name_of(findings->tree.arena, lookup_key(object));
 
     return name.size > 0 ? (const char *)name.base : "an object";
 }

@@ -86,13 +86,16 @@ static void fill_random(void *data, void *base, size_t size)
 static void on_failed(
     void *data, const struct reactor *reactor, struct bytes key, const char *what, enum err err)
 {
+    struct findings *findings = ((struct prediction *)data)->findings;
     struct object_key parts = {0};
+    struct bytes name;
 
     (void)!object_key_decode(key, &parts);
-    findings_add(((struct prediction *)data)->findings,
-        err == ERR_NO_MEMORY ? FINDING_BLOCKER : FINDING_DIFFERENCE,
-        "%s would fail on %.*s/%.*s: %s: %s", reactor->name, TEXT_OF(parts.namespace),
-        TEXT_OF(parts.name), what, err_text(err));
+    name = findings->name_of != NULL ? findings->name_of(findings->tree.arena, parts)
+                                     : text_format(findings->tree.arena, "%.*s/%.*s",
+                                           TEXT_OF(parts.namespace), TEXT_OF(parts.name));
+    findings_add(findings, err == ERR_NO_MEMORY ? FINDING_BLOCKER : FINDING_DIFFERENCE,
+        "%s would fail on %.*s: %s: %s", reactor->name, TEXT_OF(name), what, err_text(err));
 }
 
 /* -- Classifying writes ------------------------------------------------------------------------ */

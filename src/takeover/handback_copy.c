@@ -143,7 +143,8 @@ static enum err read_encryption(struct migration *migration, struct etcd_export 
 enum err handback_predict(struct migration *migration, const struct doc *openapi)
 {
     AUTO(view_release) struct view *view = cluster_copy_view(&migration->copy);
-    struct findings findings = {.tree = {.arena = &migration->arena}};
+    struct findings findings = {
+        .tree = {.arena = &migration->arena}, .name_of = migration->findings.name_of};
     struct etcd_export export = {
         .env = migration->env, .view = view, .openapi = *openapi, .findings = &findings};
     enum err err = read_encryption(migration, &export);
@@ -377,7 +378,8 @@ static enum err get_pair(
  * correct an object then, so --yes accepts what it does not serve. */
 static enum err check_served(struct migration *migration, struct etcd_keys *keys)
 {
-    struct findings findings = {.tree = {.arena = &migration->arena}};
+    struct findings findings = {
+        .tree = {.arena = &migration->arena}, .name_of = migration->findings.name_of};
     AUTO(cluster_copy_deinit)
     struct cluster_copy listed = {
         .env = migration->env, .client = migration->rehearsal_api.client, .findings = &findings};

@@ -199,6 +199,7 @@ enum err migration_run(const struct migration_plan *plan, const struct migration
         .ops = ops,
         .plan = plan,
         .arena = {.size_max = ARENA_MAX},
+        .findings = {.name_of = options->name_of},
         .progress = doc_object()};
     enum err err;
 

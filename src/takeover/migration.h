@@ -54,6 +54,7 @@ struct migration_options {
     const char *kubernetes_dir, *config_dir;
     const char *ignored_flags; /* Separated by commas. */
     const char *stop_after;    /* The name of a step. */
+    findings_name_fn name_of;  /* For the findings; may be NULL. */
     bool is_check, is_abort, accepts_losses;
 };
 

@@ -399,6 +399,47 @@ def a_terminal_gets_a_pager_and_colour(shell):
     assert len(rows) > 1 and max(map(len, rows)) <= 80
 
 
+def a_terminal_has_one_spelling_of_an_object(shell):
+    def screen(line):
+        return " ".join(shell.on_terminal(line, PAGER="cat", NO_COLOR="1").split())
+
+    before = shell.create("spelled", {"a": "1"})
+    revision = shell.patch("spelled", data={"a": "2"})
+    short, path = "configmap/spelled", "configmap/default/spelled"
+    name = short + " -n default"
+    for line, piped in (("history configmaps --last 1", short), (f"show {revision} cm", short),
+                        (f"diff {before}.. -n default", short),
+                        (f"rollback cm/spelled -n default --to {before} --dry-run", short),
+                        (f"audit changes --since {before}", path)):
+        text = screen(line)
+        assert text.count(short) == text.count(name) > 0 and path not in text, text
+        rows = shell.run(line).stdout
+        assert piped in rows and name not in rows, rows
+
+    changes = f"audit changes --since {before}"
+    assert " CLIENT " in screen(changes) and " WITH " not in screen(changes)
+    assert " WITH " in shell.run(changes).stdout
+    text = screen(changes + " -o csv")
+    assert '"WITH"' in text and path in text and name not in text, text
+
+    shell.api.ask("POST", f"/apis/{RBAC}/v1/namespaces/default/rolebindings", {
+        "metadata": {"name": "spelled"},
+        "roleRef": {"apiGroup": RBAC, "kind": "ClusterRole", "name": "view"},
+        "subjects": [{"kind": "ServiceAccount", "name": "ci", "namespace": "default"}]})
+    grants = "audit who-can get configmaps -n default"
+    assert "serviceaccount/ci -n default" in screen(grants)
+    assert "rolebinding/spelled -n default" in screen(grants)
+    assert "RoleBinding/default/spelled" in shell.run(grants).stdout
+
+    secrets = "/api/v1/namespaces/default/secrets"
+    shell.api.ask("POST", secrets, manifest("spelled", {"a": "eA=="}, "Secret"))
+    shell.api.get(secrets + "/spelled")
+    reads = "audit reads secret/spelled -n default"
+    wait_for("the read is recorded", lambda: " spelled " in shell.run(reads).stdout, retry_on=())
+    assert "secret/spelled -n default" in screen(reads) and "NAMESPACE" not in screen(reads)
+    assert "NAMESPACE" in shell.run(reads).stdout
+
+
 def proofs_take_revisions_and_edited_files(shell):
     files = {"key": shell.run("log key").stdout, "before": shell.run("log checkpoint").stdout}
     (shell.folder / "before").write_text(files["before"], newline="\r\n")
@@ -506,6 +547,7 @@ def main():
                          a_tenant_sees_only_its_part_of_a_release,
                          a_claimed_initiator_comes_with_its_writer,
                          reasons_are_recorded_and_redacted, times_are_local,
+                         a_terminal_has_one_spelling_of_an_object,
                          a_terminal_gets_a_pager_and_colour, proofs_take_revisions_and_edited_files,
                          purge_shows_and_erases_the_revision, incidents_start_with_a_list,
                          a_purge_invents_no_changes, a_new_hash_is_a_rename,

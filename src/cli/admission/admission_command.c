@@ -7,8 +7,11 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/env_posix.h"
+#include "base/text.h"
+#include "cli/output/object_name.h"
 #include "cli/output/shown_print.h"
 #include "schema/field/field.h"
+#include "schema/schema.h"
 
 enum { ARENA_MAX = 1 << 30 };
 
@@ -81,4 +84,16 @@ struct bytes admission_command_escape(struct admission_command *command, struct 
     }
     copy = tree_copy_text(&command->tree, buffer_bytes(&escaped));
     return copy.type == DOC_STRING ? doc_bytes(&copy) : bytes_of_string("");
+}
+
+struct bytes admission_command_name(
+    struct admission_command *command, struct bytes resource, struct bytes name)
+{
+    const struct schema_kind *kind = schema_kind_named(resource);
+
+    if (kind != NULL && object_name_is_used(stdout)) {
+        resource = bytes_of_string(kind->singular);
+    }
+    return text_format(&command->arena, "%.*s%s%.*s", TEXT_OF(resource),
+        resource.size > 0 ? "/" : "", TEXT_OF(name));
 }

@@ -43,4 +43,8 @@ struct doc admission_command_list(struct admission_command *command, struct byte
 /* Percent-encode `text` for use in a URL. */
 struct bytes admission_command_escape(struct admission_command *command, struct bytes text);
 
+/* "TYPE/NAME" of a webhook configuration or policy. `resource` may be empty. */
+struct bytes admission_command_name(
+    struct admission_command *command, struct bytes resource, struct bytes name);
+
 #endif

@@ -48,7 +48,8 @@ static void add_row(struct status *status, const char *resource, const struct do
     struct text_table *table = &status->command.table;
     struct bytes webhook = GET_TEXT(part, ValidatingWebhook.name);
 
-    text_table_format(table, "%s/%.*s", resource, TEXT_OF(name_of(rule)));
+    text_table_add(
+        table, admission_command_name(&status->command, bytes_of_string(resource), name_of(rule)));
     text_table_add(table, webhook.size > 0 ? webhook : bytes_of_string("-"));
     text_table_add(table, GET_TEXT(part, ValidatingWebhook.failurePolicy));
     if (suspension != NULL) {

@@ -84,8 +84,8 @@ static void add_name(struct admission_command *command, const struct doc *suspen
         text_table_format(
             &command->table, "all policies and webhooks are %s%.*s", what, TEXT_OF(time));
     } else {
-        text_table_format(&command->table, "%.*s%s%.*s is %s%.*s", TEXT_OF(resource),
-            resource.size > 0 ? "/" : "", TEXT_OF(rule), what, TEXT_OF(time));
+        text_table_format(&command->table, "%.*s is %s%.*s",
+            TEXT_OF(admission_command_name(command, resource, rule)), what, TEXT_OF(time));
     }
     text_table_end_line(&command->table);
 }

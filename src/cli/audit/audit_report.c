@@ -6,6 +6,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/history/history_command.h"
+#include "cli/output/object_name.h"
 #include "cli/output/shown_print.h"
 #include "history/replay/authors/impersonation.h"
 #include "schema/history/history_field.h"
@@ -82,14 +83,36 @@ static struct bytes join_names(struct tree *tree, const struct doc *names)
     return text_format(tree->arena, "%.*s", TEXT_OF(buffer_bytes(&text)));
 }
 
+/* Off a terminal: "RoleBinding/shop/deployers" or "configmap/shop/settings". */
+static struct bytes name_of(struct arena *arena, const struct doc *object)
+{
+    const struct bytes type = field_get_text(
+        object, HAS(object, RBACName.kind) ? FIELD(RBACName.kind) : FIELD(HistoryObject.type));
+    const struct bytes namespace = GET_TEXT(object, HistoryObject.namespace),
+                       name = GET_TEXT(object, HistoryObject.name);
+
+    if (object_name_is_used(stdout)) {
+        return object_name_format(arena, type, namespace, name);
+    }
+    return text_format(arena, "%.*s/%.*s%s%.*s", TEXT_OF(type), TEXT_OF(namespace),
+        namespace.size > 0 ? "/" : "", TEXT_OF(name));
+}
+
 static struct bytes cell_of(struct history_printer *writing, const struct doc *item, field_id path)
 {
     const struct doc *value = field_get(item, path);
-    struct bytes namespace = GET_TEXT(value, HistoryObject.namespace);
 
     if (path == FIELD(Change.who.user) && !is_csv(writing)) {
         return impersonation_add_hints(
             writing->tree.arena, GET_TEXT(item, Change.who.user), GET(item, Change.who));
+    }
+    if (path == FIELD(ImageRun.pod) && object_name_is_used(stdout)) {
+        return object_name_format(writing->tree.arena, bytes_of_string("pod"),
+            GET_TEXT(item, ImageRun.namespace), GET_TEXT(item, ImageRun.pod));
+    }
+    if (path == FIELD(SecretRead.name) && object_name_is_used(stdout)) {
+        return object_name_format(writing->tree.arena, bytes_of_string("secret"),
+            GET_TEXT(item, SecretRead.namespace), GET_TEXT(item, SecretRead.name));
     }
     if (HAS(value, Author.entry)) { /* The author of a change. */
         return is_csv(writing)
@@ -102,11 +125,8 @@ static struct bytes cell_of(struct history_printer *writing, const struct doc *i
         return doc_bytes(value);
     case DOC_INT:
         return text_format(writing->tree.arena, "%lld", (long long)value->integer);
-    case DOC_OBJECT: /* "RoleBinding/shop/deployers", "configmap/shop/settings" */
-        return text_format(writing->tree.arena, "%.*s%.*s/%.*s%s%.*s",
-            TEXT_OF(GET_TEXT(value, RBACName.kind)), TEXT_OF(GET_TEXT(value, HistoryObject.type)),
-            TEXT_OF(namespace), namespace.size > 0 ? "/" : "",
-            TEXT_OF(GET_TEXT(value, HistoryObject.name)));
+    case DOC_OBJECT:
+        return name_of(writing->tree.arena, value);
     case DOC_ARRAY:
         return path == FIELD(Change.fields) ? history_command_fields(writing, value,
                                                   is_csv(writing) ? DIFF_COMPLETE : DIFF_SENTENCE,
@@ -212,22 +232,25 @@ static void write_grants(struct history_printer *writing, const struct doc *answ
 
 static void write_images(struct history_printer *writing, const struct doc *answer)
 {
-    static const struct column columns[] = {{"NAMESPACE", FIELD(ImageRun.namespace), false},
-        {"POD", FIELD(ImageRun.pod), false}, {"CONTAINER", FIELD(ImageRun.container), false},
-        {"OWNER", FIELD(ImageRun.owner), true}, {"NODE", FIELD(ImageRun.node), false},
-        {"START", FIELD(ImageRun.start), false}, {"END", FIELD(ImageRun.end), false},
-        {"IMAGE", FIELD(ImageRun.image), false}, {"IMAGE ID", FIELD(ImageRun.imageID), true}, {0}};
+    const bool is_terminal = object_name_is_used(stdout);
+    const struct column columns[] = {{"NAMESPACE", FIELD(ImageRun.namespace), is_terminal},
+        {is_terminal ? "OBJECT" : "POD", FIELD(ImageRun.pod), false},
+        {"CONTAINER", FIELD(ImageRun.container), false}, {"OWNER", FIELD(ImageRun.owner), true},
+        {"NODE", FIELD(ImageRun.node), false}, {"START", FIELD(ImageRun.start), false},
+        {"END", FIELD(ImageRun.end), false}, {"IMAGE", FIELD(ImageRun.image), false},
+        {"IMAGE ID", FIELD(ImageRun.imageID), true}, {0}};
 
     write_report(writing, columns, answer);
 }
 
 static void write_changes(struct history_printer *writing, const struct doc *answer)
 {
-    static const struct column columns[] = {{"REVISION", FIELD(Change.who.revision), false},
+    const struct column columns[] = {{"REVISION", FIELD(Change.who.revision), false},
         {"TIME", FIELD(Change.who.time), false}, {"USER", FIELD(Change.who.user), false},
         {"IMPERSONATOR", FIELD(Change.who.impersonator), false},
         {"USER SOURCE", FIELD(Change.who.authorSource), true},
-        {"ADDRESS", FIELD(Change.who.address), true}, {"WITH", FIELD(Change.who.with), false},
+        {"ADDRESS", FIELD(Change.who.address), true},
+        {object_name_is_used(stdout) ? "CLIENT" : "WITH", FIELD(Change.who.with), false},
         {"OBJECT", FIELD(Change.object), false}, {"CHANGE", FIELD(Change.change), false},
         {"FIELDS", FIELD(Change.fields), false}, {"REASON", FIELD(Change.who.reason), true},
         {"SESSION NAME", FIELD(Change.who.sessionName), true},
@@ -242,11 +265,13 @@ static void write_changes(struct history_printer *writing, const struct doc *ans
 
 static void write_reads(struct history_printer *writing, const struct doc *answer)
 {
-    static const struct column columns[] = {{"TIME", FIELD(SecretRead.who.time), false},
+    const bool is_terminal = object_name_is_used(stdout);
+    const struct column columns[] = {{"TIME", FIELD(SecretRead.who.time), false},
         {"USER", FIELD(SecretRead.who), false},
         {"IMPERSONATOR", FIELD(SecretRead.who.impersonator), true},
         {"REQUEST", FIELD(SecretRead.request), false},
-        {"NAMESPACE", FIELD(SecretRead.namespace), false}, {"NAME", FIELD(SecretRead.name), false},
+        {"NAMESPACE", FIELD(SecretRead.namespace), is_terminal},
+        {is_terminal ? "OBJECT" : "NAME", FIELD(SecretRead.name), false},
         {"COUNT", FIELD(SecretRead.count), false},
         {"ADDRESS", FIELD(SecretRead.who.address), false},
         {"WITH", FIELD(SecretRead.who.with), true}, {"ENTRY", FIELD(SecretRead.who.entry), true},

@@ -2,6 +2,7 @@
 #include "cli/doctor/credential_check.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "api/identity/revocation.h"
 #include "base/auto.h"
@@ -12,6 +13,7 @@
 #include "cli/console_query.h"
 #include "cli/history/fork/console_fork.h"
 #include "cli/identity/ca_dependents.h"
+#include "cli/output/object_name.h"
 #include "cli/recovery/restore_review.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -143,13 +145,14 @@ static void check_kubeconfig(struct check *check)
 
 static void add_name(struct names *names, const struct object_key *key)
 {
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    const struct bytes name = object_name_in_sentence(&arena, bytes_of_string(""), *key);
     const size_t size = strlen(names->text);
 
     if (names->count++ == names->shown &&
-        size + key->namespace.size + key->name.size + sizeof ", /" <= sizeof names->text) {
-        (void)snprintf(names->text + size, sizeof names->text - size, "%s%.*s%s%.*s",
-            size > 0 ? ", " : "", TEXT_OF(key->namespace), key->namespace.size > 0 ? "/" : "",
-            TEXT_OF(key->name));
+        size + MAX(name.size, key->name.size + 1) + sizeof ", " <= sizeof names->text) {
+        (void)snprintf(names->text + size, sizeof names->text - size, "%s%.*s",
+            size > 0 ? ", " : "", TEXT_OF(name));
         names->shown++;
     }
 }

@@ -21,6 +21,7 @@
 #include "base/try.h"
 #include "cli/node/node_api.h"
 #include "cli/node/node_settings.h"
+#include "cli/output/object_name.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "security/pki.h"
@@ -35,7 +36,8 @@ enum {
     DNS_PORT = 53,
     SERVICES_TRIED_MAX = 3,
     CONNECTS_MAX = 3, /* Attempts per Service, since some endpoints may be broken. */
-    REPLY_MAX = 4096
+    REPLY_MAX = 4096,
+    NAME_ARENA_MAX = 1 << 20
 };
 
 struct checks {
@@ -299,6 +301,11 @@ static bool find_frontend(
 static void try_service(const struct checks *checks, const struct doc *service,
     const struct pod_dial_target *target, struct doctor_finding *finding)
 {
+    AUTO(arena_deinit) struct arena arena = {.size_max = NAME_ARENA_MAX};
+    const struct object_key key = {.resource = bytes_of_string("services"),
+        .namespace = GET_TEXT(service, Object.metadata.namespace),
+        .name = GET_TEXT(service, Object.metadata.name)};
+    const struct bytes name = object_name_in_sentence(&arena, bytes_of_string("Service "), key);
     struct error error = {0};
     enum err err = ERR_REFUSED;
 
@@ -306,11 +313,10 @@ static void try_service(const struct checks *checks, const struct doc *service,
         error = (struct error){0};
         err = try_connect(checks, target, &error);
     }
-    report(finding, err == ERR_OK ? DOCTOR_FINE : DOCTOR_ERROR, "pod %.*s %s Service %.*s/%.*s%s%s",
+    report(finding, err == ERR_OK ? DOCTOR_FINE : DOCTOR_ERROR, "pod %.*s %s %.*s%s%s",
         TEXT_OF(GET_TEXT(checks->source, Object.metadata.name)),
-        err == ERR_OK ? "reaches" : "cannot reach",
-        TEXT_OF(GET_TEXT(service, Object.metadata.namespace)),
-        TEXT_OF(GET_TEXT(service, Object.metadata.name)), err == ERR_OK ? "" : ": ", error.text);
+        err == ERR_OK ? "reaches" : "cannot reach", TEXT_OF(name), err == ERR_OK ? "" : ": ",
+        error.text);
 }
 
 /* Test a Service whose endpoint accepts direct connections, so that a failure points to the service

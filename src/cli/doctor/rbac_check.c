@@ -8,10 +8,13 @@
 #include "base/text.h"
 #include "base/try.h"
 #include "cli/console_query.h"
+#include "cli/output/object_name.h"
 #include "writer/rbac/rbac_limits.h"
 #include "writer/rbac/rbac_selection.h"
 
 #define NAME "RBAC"
+
+enum { NAME_ARENA_MAX = 1 << 20 };
 
 struct check {
     doctor_finding_fn on_finding;
@@ -29,12 +32,24 @@ static void report(struct check *check, struct doctor_finding *finding)
     check->on_finding(check->data, finding);
 }
 
+/* Off a terminal, `joint` precedes the namespace. */
+static struct bytes name_of(struct arena *arena, struct object_key key, const char *joint)
+{
+    if (object_name_is_used(stdout)) {
+        return object_name_of_key(arena, key);
+    }
+    return text_format(arena, "%.*s/%.*s%s%.*s", TEXT_OF(key.resource), TEXT_OF(key.name),
+        key.namespace.size > 0 ? joint : "", TEXT_OF(key.namespace));
+}
+
 /* Report the number of objects in `state`, and name the largest. */
 static void check_ignored(struct check *check, const struct rbac_selection *selection,
     enum rbac_selection_state state, const char *why)
 {
+    AUTO(arena_deinit) struct arena arena = {.size_max = NAME_ARENA_MAX};
     struct doctor_finding finding = {.name = NAME, .state = DOCTOR_ERROR};
     const struct rbac_selection_item *largest = NULL;
+    struct bytes name;
     struct object_key key;
     size_t count = 0;
 
@@ -49,13 +64,12 @@ static void check_ignored(struct check *check, const struct rbac_selection *sele
     if (largest == NULL || object_key_decode(object_key_encoded(largest->object), &key) != ERR_OK) {
         return;
     }
+    name = name_of(&arena, key, " in the namespace ");
     (void)snprintf(finding.text, sizeof finding.text,
-        "%zu of %zu roles and bindings grant nothing, because %s; for example %.*s/%.*s%s%.*s",
-        count, selection->count, why, TEXT_OF(key.resource), TEXT_OF(key.name),
-        key.namespace.size > 0 ? " in the namespace " : "", TEXT_OF(key.namespace));
-    (void)snprintf(finding.next, sizeof finding.next, "reckon history %.*s/%.*s%s%.*s",
-        TEXT_OF(key.resource), TEXT_OF(key.name), key.namespace.size > 0 ? " -n " : "",
-        TEXT_OF(key.namespace));
+        "%zu of %zu roles and bindings grant nothing, because %s; for example %.*s", count,
+        selection->count, why, TEXT_OF(name));
+    name = name_of(&arena, key, " -n ");
+    (void)snprintf(finding.next, sizeof finding.next, "reckon history %.*s", TEXT_OF(name));
     report(check, &finding);
 }
 

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/try.h"
 #include "cli/history/log/console_log.h"
+#include "cli/output/object_name.h"
 #include "history/replay/entries/command_body.h"
 #include "state/delta.h"
 #include "state/level.h"
@@ -157,6 +158,16 @@ static struct bytes name_writer(struct arena *arena, const struct entry_header *
                : text_format(arena, "%.*s", TEXT_OF(header->actor.user));
 }
 
+static struct bytes name_of(struct arena *arena, const struct object_key *key)
+{
+    if (object_name_is_used(stdout)) {
+        return object_name_of_key(arena, *key);
+    }
+    return text_format(arena, "%.*s%s%.*s/%.*s%s%.*s", TEXT_OF(key->resource),
+        key->group.size > 0 ? "." : "", TEXT_OF(key->group), TEXT_OF(key->name),
+        key->namespace.size > 0 ? " -n " : "", TEXT_OF(key->namespace));
+}
+
 static enum err on_entry(void *data, const struct archive_entry *entry)
 {
     AUTO(command_body_deinit) struct command_body body = {0};
@@ -174,13 +185,9 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     command_body_open_entry(&body, header.kind, entry);
     command_body_read(&body, &reader);
     while (command_reader_next(&reader, &operation)) {
-        const struct object_key *key = &operation.key;
-
         if (operation.kind == OPERATION_DELTA ||
             (operation.kind == OPERATION_PUT && operation.expected_revision != 0)) {
-            scan->object = text_format(scan->arena, "%.*s%s%.*s/%.*s%s%.*s", TEXT_OF(key->resource),
-                key->group.size > 0 ? "." : "", TEXT_OF(key->group), TEXT_OF(key->name),
-                key->namespace.size > 0 ? " -n " : "", TEXT_OF(key->namespace));
+            scan->object = name_of(scan->arena, &operation.key);
             TRY(add_update(scan, &operation));
         }
     }

@@ -5,6 +5,7 @@
 #include "base/shown_text.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "cli/output/object_name.h"
 #include "cli/output/terminal_style_linux.h"
 #include "history/diff/field_hunks.h"
 #include "history/replay/authors/impersonation.h"
@@ -52,17 +53,21 @@ static void put_text(struct printer *printer, const char *colour, struct bytes t
     put(printer, has_colour ? PLAIN : "");
 }
 
+struct bytes change_print_name(const struct doc *object, bool has_namespace, struct arena *arena)
+{
+    const struct bytes namespace = has_namespace || object_name_is_used(stdout)
+                                       ? GET_TEXT(object, HistoryObject.namespace)
+                                       : bytes_of_string("");
+
+    return text_format(arena, "%.*s/%.*s%s%.*s", TEXT_OF(GET_TEXT(object, HistoryObject.type)),
+        TEXT_OF(GET_TEXT(object, HistoryObject.name)), namespace.size > 0 ? " -n " : "",
+        TEXT_OF(namespace));
+}
+
 static struct bytes name_of(struct printer *printer, const struct doc *item)
 {
-    const struct doc *object = GET(item, Change.object);
-    struct bytes namespace = GET_TEXT(object, HistoryObject.namespace);
-    struct bytes name =
-        text_format(printer->tree.arena, "%.*s/%.*s", TEXT_OF(GET_TEXT(object, HistoryObject.type)),
-            TEXT_OF(GET_TEXT(object, HistoryObject.name)));
-
-    return printer->options->has_namespaces && namespace.size > 0
-               ? text_format(printer->tree.arena, "%.*s -n %.*s", TEXT_OF(name), TEXT_OF(namespace))
-               : name;
+    return change_print_name(
+        GET(item, Change.object), printer->options->has_namespaces, printer->tree.arena);
 }
 
 const struct doc *change_print_fields(const struct doc *item)

@@ -3,7 +3,7 @@
  * Formats changes completely, and their totals as `git diff --stat` does. An item is a row of a
  * history or diff result, with "object", "change" and "fields".
  *
- * Thread   any.
+ * Thread   the main thread.
  * Promise  users' text is escaped (base/shown_text.h), except for tabs in hunks. The output may
  *          contain colours, so it must not be escaped again.
  */
@@ -22,6 +22,10 @@ struct change_print {
     bool has_authors; /* Name who changed each field or line. */
     unsigned columns; /* 0: 80. */
 };
+
+/* "configmap/settings" for a HistoryObject, and " -n shop" with `has_namespace` or on a terminal.
+ */
+struct bytes change_print_name(const struct doc *object, bool has_namespace, struct arena *arena);
 
 /* The fields to show, or NULL. Of a rename, the new object has the differences. */
 const struct doc *change_print_fields(const struct doc *item);

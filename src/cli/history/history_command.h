@@ -113,7 +113,7 @@ enum exit_code history_command_undo(const struct arguments *arguments);
 /* The point in time that --since names: "24h" means "-24h". */
 struct bytes history_command_since(const char *period, struct arena *arena);
 
-/* Format an object name such as "configmap/settings". With -A, the namespace is added. */
+/* Format an object name such as "configmap/settings". -A or a terminal adds the namespace. */
 struct bytes history_command_name(struct history_printer *writing, const struct doc *object);
 
 /* The client of a change that belongs to a release, unless it is that release's tool or unknown. */

@@ -17,6 +17,7 @@
 #include "cli/console_query.h"
 #include "cli/identity/ca_dependents.h"
 #include "cli/join_token.h"
+#include "cli/output/object_name.h"
 #include "cli/output/shown_print.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
@@ -167,10 +168,13 @@ static void add_dependent(
     tree_append(&tree, &rotation->dependents, finding);
     if (!rotation->console.arguments->json &&
         (key->namespace.size == 0 || rotation->pods <= SHOWN_MAX)) {
-        printf("%s ", kind);
-        shown_text_print(stdout, key->namespace, false);
-        printf("%s", key->namespace.size > 0 ? "/" : "");
-        shown_text_print(stdout, key->name, false);
+        const struct bytes name =
+            object_name_is_used(stdout)
+                ? object_name_format(tree.arena, bytes_of_string(kind), key->namespace, key->name)
+                : text_format(tree.arena, "%s %.*s%s%.*s", kind, TEXT_OF(key->namespace),
+                      key->namespace.size > 0 ? "/" : "", TEXT_OF(key->name));
+
+        shown_text_print(stdout, name, false);
         printf(" %s\n", why);
     }
 }

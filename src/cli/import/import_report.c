@@ -3,6 +3,7 @@
 
 #include "agent/refused_field.h"
 #include "base/text.h"
+#include "cli/output/object_name.h"
 #include "schema/history/history_field.h"
 #include "writer/import/import_writing.h"
 
@@ -20,6 +21,9 @@ static void add_line(const struct reporter *reporter, struct doc *list, struct b
     struct bytes type = item->kind != NULL ? bytes_of_string(item->kind->singular)
                                            : GET_TEXT(&item->doc, Object.kind);
 
+    if (object_name_is_used(stdout)) { /* The kind of a custom resource is capitalized. */
+        type = object_name_format(reporter->arena, type, bytes_of_string(""), bytes_of_string(""));
+    }
     tree_append(&reporter->plan->tree, list,
         tree_format(&reporter->plan->tree, "%.*s/%.*s%s%.*s: %.*s", TEXT_OF(type),
             TEXT_OF(item->name), item->namespace.size > 0 ? " -n " : "", TEXT_OF(item->namespace),
@@ -132,7 +136,8 @@ static void report_volume(const struct reporter *reporter)
 
     report_source(reporter, source);
     if (claim != NULL) {
-        user = text_format(reporter->arena, "claim %.*s -n %.*s",
+        user = text_format(reporter->arena, "%s%.*s -n %.*s",
+            object_name_is_used(stdout) ? "persistentvolumeclaim/" : "claim ",
             TEXT_OF(GET_TEXT(claim, ObjectReference.name)),
             TEXT_OF(GET_TEXT(claim, ObjectReference.namespace)));
     }

@@ -2,6 +2,7 @@
 #include "cli/migration/migration_command.h"
 #include "base/trace.h"
 #include "cli/doctor/port_owner_linux.h"
+#include "cli/output/object_name.h"
 #include "cli/output/shown_print.h"
 #include "cli/setup/service_setup.h"
 #include "cli/up_host_linux.h"
@@ -51,6 +52,7 @@ static enum exit_code run_plan(const struct migration_plan *plan, const struct a
     }
     options.kubernetes_dir = arguments->kubernetes_dir;
     options.stop_after = arguments->stop_after;
+    options.name_of = object_name_is_used(stdout) ? object_name_of_key : NULL;
     options.is_check = arguments->check;
     options.is_abort = arguments->abort;
     options.accepts_losses = arguments->yes;

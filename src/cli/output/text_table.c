@@ -9,6 +9,7 @@
 #include "base/shown_text.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "cli/output/word_wrap.h"
 
 enum { CELL_MAX = 1024, GAP = 2, INDENT = 4, WRAPPED_MIN = 30 };
 
@@ -155,9 +156,12 @@ static void make_room(struct layout *layout, unsigned width, unsigned indent)
 static void put_wrapped(struct layout *layout, struct bytes cell, const char *colour)
 {
     unsigned indent = layout->at;
-    struct bytes word;
 
-    while (text_next(&cell, ' ', &word)) {
+    for (size_t at = 0; at < cell.size; at++) {
+        const struct bytes rest = bytes_of(cell.base + at, cell.size - at);
+        const struct bytes word = bytes_of(rest.base, word_wrap_word_size(rest));
+
+        at += word.size;
         make_room(layout, width_of(word), indent);
         put_text(layout, word, colour);
         pad(layout, 1);

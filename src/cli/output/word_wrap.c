@@ -35,6 +35,18 @@ static size_t skip_spaces(struct bytes text, size_t at)
     return at;
 }
 
+size_t word_wrap_word_size(struct bytes text)
+{
+    static const char flag[] = " -n ";
+    const size_t size = end_of_word(text, 0, WORD_WRAP_TEXT);
+
+    if (size > 0 && memchr(text.base, '/', size) != NULL &&
+        text_begins(bytes_of(text.base + size, text.size - size), flag)) {
+        return end_of_word(text, size + strlen(flag), WORD_WRAP_TEXT);
+    }
+    return size;
+}
+
 struct bytes word_wrap_next(
     struct bytes *rest, unsigned indent, unsigned columns, enum word_wrap kind)
 {
@@ -44,7 +56,11 @@ struct bytes word_wrap_next(
 
     /* No character is wider than its bytes in UTF-8, so counting bytes is safe. */
     while (size < text.size) {
-        next = end_of_word(text, skip_spaces(text, size), kind);
+        const size_t at = skip_spaces(text, size);
+
+        next = kind == WORD_WRAP_TEXT
+                   ? at + word_wrap_word_size(bytes_of(text.base + at, text.size - at))
+                   : end_of_word(text, at, kind);
         if (size > 0 && indent + next + (next < text.size ? reserved : 0) > columns) {
             break;
         }

@@ -17,6 +17,9 @@
 
 enum word_wrap { WORD_WRAP_TEXT, WORD_WRAP_COMMAND };
 
+/* The size of the word with which `text` begins. "TYPE/NAME -n NAMESPACE" is one word. */
+size_t word_wrap_word_size(struct bytes text);
+
 /* Take the next line off `rest`. It fits from column `indent` to `columns`, in a command together
  * with WORD_WRAP_CONTINUATION. If `columns` is 0, it is all of `rest`. */
 struct bytes word_wrap_next(

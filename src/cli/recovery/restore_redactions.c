@@ -8,6 +8,7 @@
 #include "base/shown_text.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "cli/output/object_name.h"
 #include "history/redact/snapshot_redactor.h"
 #include "history/replay/entries/marker.h"
 #include "history/replay/entries/redacted.h"
@@ -37,10 +38,13 @@ static void warn_of_placeholders(const struct view *view)
         struct object_key key;
 
         if (redacted_is(object) && object_key_decode(object_key_encoded(object), &key) == ERR_OK) {
-            const struct bytes name = shown_text_make(&arena, key.name, false);
+            struct bytes name =
+                object_name_is_used(stderr)
+                    ? object_name_of_key(&arena, key)
+                    : object_name_format(&arena, key.resource, key.namespace, key.name);
 
-            fprintf(stderr, "%s  %.*s/%.*s%s%.*s\n", heading, TEXT_OF(key.resource), TEXT_OF(name),
-                key.namespace.size > 0 ? " -n " : "", TEXT_OF(key.namespace));
+            name = shown_text_make(&arena, name, false);
+            fprintf(stderr, "%s  %.*s\n", heading, TEXT_OF(name));
             heading = "";
         }
     }

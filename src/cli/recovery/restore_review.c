@@ -15,6 +15,7 @@
 #include "base/timestamp.h"
 #include "base/try.h"
 #include "cli/console_query.h"
+#include "cli/output/object_name.h"
 #include "cli/output/shown_print.h"
 #include "cli/recovery/stopped_server.h"
 #include "schema/field/condition.h"
@@ -163,6 +164,14 @@ static enum err add_owner(struct review *review, struct bytes node, struct bytes
     return map_set(&review->owners, bytes_of(key, name.size), owner);
 }
 
+static struct bytes name_of_claim(struct review *review, const struct doc *reference)
+{
+    return object_name_in_sentence(&review->arena, bytes_of_string("claim "),
+        (struct object_key){.resource = bytes_of_string("persistentvolumeclaims"),
+            .namespace = GET_TEXT(reference, ObjectReference.namespace),
+            .name = GET_TEXT(reference, ObjectReference.name)});
+}
+
 static enum err review_volume(
     struct review *review, struct object_key key, const struct doc *volume)
 {
@@ -174,11 +183,12 @@ static enum err review_volume(
     if (name.size > 0 && mark_known(review, node, bytes_of_string("")) &&
         !mark_known(review, node, name) && claim != NULL &&
         (is_to_erase || lost_volume_predates(volume, review->incarnation))) {
+        const struct bytes owner = name_of_claim(review, claim);
+
         warn(review,
-            "volume %.*s of claim %.*s/%.*s has no data; if %s, go to node %.*s and %s the "
+            "volume %.*s of %.*s has no data; if %s, go to node %.*s and %s the "
             "directory persistent/%.*s",
-            TEXT_OF(key.name), TEXT_OF(GET_TEXT(claim, ObjectReference.namespace)),
-            TEXT_OF(GET_TEXT(claim, ObjectReference.name)),
+            TEXT_OF(key.name), TEXT_OF(owner),
             is_to_erase ? "it stays Released" : "its pods do not start", TEXT_OF(node),
             is_to_erase ? "create" : "restore or create", TEXT_OF(name));
     }
@@ -195,9 +205,10 @@ static enum err review_trash(
         !mark_known(review, node, key.name) && mark_known(review, node, bytes_of_string(""));
 
     if (lost_volume_predates(trashed, review->incarnation)) {
-        warn(review, "volume %.*s of claim %.*s/%.*s is in the trash until you delete it; %s",
-            TEXT_OF(key.name), TEXT_OF(GET_TEXT(claim, ObjectReference.namespace)),
-            TEXT_OF(GET_TEXT(claim, ObjectReference.name)),
+        const struct bytes owner = name_of_claim(review, claim);
+
+        warn(review, "volume %.*s of %.*s is in the trash until you delete it; %s",
+            TEXT_OF(key.name), TEXT_OF(owner),
             is_missing ? "its directory was erased, or its disk is not mounted"
                        : "if the claim was undeleted after the restored point, undelete it again");
     }
@@ -246,8 +257,11 @@ static enum err review_job(struct review *review, struct object_key key, const s
 {
     if (was_restored_today(review, job) && !had_condition(review, job, "Complete") &&
         !had_condition(review, job, "Failed")) {
-        warn(review, "Job %.*s/%.*s was unfinished at the restored point, and may repeat work",
-            TEXT_OF(key.namespace), TEXT_OF(key.name));
+        const struct bytes name =
+            object_name_in_sentence(&review->arena, bytes_of_string("Job "), key);
+
+        warn(review, "%.*s was unfinished at the restored point, and may repeat work",
+            TEXT_OF(name));
     }
     return ERR_OK;
 }
@@ -255,8 +269,10 @@ static enum err review_job(struct review *review, struct object_key key, const s
 static enum err review_cron_job(struct review *review, struct object_key key, const struct doc *job)
 {
     if (was_restored_today(review, job) && !GET_BOOL(job, CronJob.spec.suspend)) {
-        warn(review, "CronJob %.*s/%.*s may repeat its last run from after the restored point",
-            TEXT_OF(key.namespace), TEXT_OF(key.name));
+        const struct bytes name =
+            object_name_in_sentence(&review->arena, bytes_of_string("CronJob "), key);
+
+        warn(review, "%.*s may repeat its last run from after the restored point", TEXT_OF(name));
     }
     return ERR_OK;
 }

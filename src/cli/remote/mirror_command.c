@@ -17,6 +17,7 @@
 #include "cli/daemon/daemon_log.h"
 #include "cli/history/fork/fork_world.h"
 #include "cli/history/kubectl/kubectl_call.h"
+#include "cli/output/object_name.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/text_table.h"
 #include "cli/remote/remote.h"
@@ -178,13 +179,18 @@ static struct bytes describe_gap(const struct doc *gap, struct arena *arena)
 
 static struct bytes describe_problem(const struct doc *problem, struct arena *arena)
 {
-    struct bytes name = GET_TEXT(problem, MirrorProblem.name),
-                 namespace = GET_TEXT(problem, MirrorProblem.namespace);
+    const struct bytes type = GET_TEXT(problem, MirrorProblem.resource); /* RESOURCE[.GROUP] */
+    struct object_key key = {.group = type,
+        .namespace = GET_TEXT(problem, MirrorProblem.namespace),
+        .name = GET_TEXT(problem, MirrorProblem.name)};
+    struct bytes name = object_name_format(arena, type, key.namespace, key.name);
 
-    return text_format(arena, "%.*s%s%.*s%s%.*s: %.*s",
-        TEXT_OF(GET_TEXT(problem, MirrorProblem.resource)), name.size > 0 ? "/" : "", TEXT_OF(name),
-        namespace.size > 0 ? " -n " : "", TEXT_OF(namespace),
-        TEXT_OF(GET_TEXT(problem, MirrorProblem.message)));
+    if (key.name.size > 0 && object_name_is_used(stdout) &&
+        text_next(&key.group, '.', &key.resource)) {
+        name = object_name_of_key(arena, key);
+    }
+    return text_format(
+        arena, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(GET_TEXT(problem, MirrorProblem.message)));
 }
 
 static struct bytes describe_state(const struct doc *status, struct arena *arena)

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/shell_quote.h"
 #include "base/text.h"
+#include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
 #include "cli/history/incidents/incident_logs.h"
 #include "cli/history/queries/coverage_notes.h"
@@ -80,14 +81,11 @@ static struct bytes period_of(
 static struct bytes name_of(
     struct history_printer *writing, const struct doc *item, const struct doc *object)
 {
-    struct bytes name = history_command_name(writing, object);
-    struct bytes namespace = GET_TEXT(object, HistoryObject.namespace);
+    const bool is_elsewhere = !bytes_are_equal(
+        GET_TEXT(object, HistoryObject.namespace), GET_TEXT(item, Incident.workload.namespace));
 
-    return writing->arguments->all_namespaces || namespace.size == 0 ||
-                   bytes_are_equal(namespace, GET_TEXT(item, Incident.workload.namespace))
-               ? name
-               : text_format(
-                     writing->tree.arena, "%.*s -n %.*s", TEXT_OF(name), TEXT_OF(namespace));
+    return change_print_name(
+        object, writing->arguments->all_namespaces || is_elsewhere, writing->tree.arena);
 }
 
 /* Describe a change: "configmap/settings: data.colour blue → red" or "secret/db deleted". */

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "base/try.h"
 #include "cli/access/admin_api.h"
+#include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/history/rollback/plan_print.h"
@@ -363,9 +364,8 @@ static bool has_recovered(struct undoing *undoing, const struct doc *answer, boo
         problem = is_final ? bytes_of_string("a failed Job does not run again") : problem;
         if (prints) {
             print_line(stdout, "  ",
-                text_format(&undoing->arena, "%.*s/%.*s: %.*s",
-                    TEXT_OF(GET_TEXT(workload, HistoryObject.type)),
-                    TEXT_OF(GET_TEXT(workload, HistoryObject.name)),
+                text_format(&undoing->arena, "%.*s: %.*s",
+                    TEXT_OF(change_print_name(workload, false, &undoing->arena)),
                     TEXT_OF(problem.size > 0 ? problem : bytes_of_string("healthy"))));
         }
     }

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "base/text_match.h"
+#include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
 #include "cli/log_text.h"
 #include "history/releases/gitops_tracking.h"
@@ -53,13 +54,7 @@ struct bytes history_command_since(const char *period, struct arena *arena)
 
 struct bytes history_command_name(struct history_printer *writing, const struct doc *object)
 {
-    struct bytes namespace = GET_TEXT(object, HistoryObject.namespace);
-    bool has_namespace = writing->arguments->all_namespaces && namespace.size > 0;
-
-    return text_format(writing->tree.arena, "%.*s/%.*s%s%.*s",
-        TEXT_OF(GET_TEXT(object, HistoryObject.type)),
-        TEXT_OF(GET_TEXT(object, HistoryObject.name)), has_namespace ? " -n " : "",
-        has_namespace ? (int)namespace.size : 0, (const char *)namespace.base);
+    return change_print_name(object, writing->arguments->all_namespaces, writing->tree.arena);
 }
 
 struct bytes history_command_other_client(const struct doc *who, struct bytes title)

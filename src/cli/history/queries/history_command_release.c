@@ -125,8 +125,7 @@ static void print_summary(struct history_printer *writing, const struct doc *sum
             const struct doc *object = GET(entry, ReleaseSummaryItem.object);
 
             print_line(lists[i].label,
-                text_format(arena, "%.*s/%.*s: %.*s", TEXT_OF(GET_TEXT(object, HistoryObject.type)),
-                    TEXT_OF(GET_TEXT(object, HistoryObject.name)),
+                text_format(arena, "%.*s: %.*s", TEXT_OF(change_print_name(object, false, arena)),
                     TEXT_OF(GET_TEXT(entry, ReleaseSummaryItem.text))));
         }
         print_line(

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "cli/history/change_print.h"
 #include "cli/history/kubectl/kubectl_call.h"
+#include "cli/output/object_name.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/text_table.h"
 #include "cli/output/word_wrap.h"
@@ -23,11 +24,12 @@ struct row {
     struct bytes label, name, text;
 };
 
-/* "configmap/settings", with its namespace if the plan can span several. */
+/* "configmap/settings", with its namespace on a terminal or if the plan can span several. */
 static struct bytes name_of(const struct plan_print *print, const struct doc *change)
 {
     struct bytes namespace = GET_TEXT(change, PlanObject.namespace);
-    bool has_namespace = print->has_namespaces && namespace.size > 0;
+    bool has_namespace =
+        (print->has_namespaces || object_name_is_used(stdout)) && namespace.size > 0;
 
     if (GET_TEXT(change, PlanObject.name).size == 0) {
         return bytes_of_string("(hidden)");
@@ -66,6 +68,12 @@ static struct diff_summary summarize(const struct plan_print *print, const struc
     return summary;
 }
 
+/* The namespace of a change or consequence, in the places where only a terminal gets it. */
+static struct bytes namespace_for(FILE *file, const struct doc *item)
+{
+    return object_name_is_used(file) ? GET_TEXT(item, PlanObject.namespace) : bytes_of_string("");
+}
+
 /* The changed fields and the notes of a change. */
 static struct bytes describe_change(const struct plan_print *print, const struct doc *change)
 {
@@ -88,10 +96,12 @@ static struct bytes describe_change(const struct plan_print *print, const struct
         text = bytes_of_string("only the field managers");
     }
     FOR_EACH (reader, GET_LIST(change, PlanChange.keptBy)) {
+        const struct bytes pod = object_name_format(
+            print->arena, bytes_of_string("pod"), namespace_for(stdout, change), doc_bytes(reader));
+
         text = text_format(print->arena, "%.*s%s%.*s", TEXT_OF(text),
-            INDEX_OF(reader) == 0 ? "\n          old values stay in use until restart: pod/"
-                                  : ", pod/",
-            TEXT_OF(doc_bytes(reader)));
+            INDEX_OF(reader) == 0 ? "\n          old values stay in use until restart: " : ", ",
+            TEXT_OF(pod));
     }
     return text;
 }
@@ -325,9 +335,12 @@ void plan_print(const struct plan_print *print, const struct doc *answer)
 void plan_print_warnings(const struct doc *answer, struct arena *arena)
 {
     FOR_EACH (one, GET_LIST(answer, Plan.consequences)) {
-        word_wrap_format(stderr, "Consequence: %.*s %.*s/%.*s %.*s",
+        const struct bytes namespace = namespace_for(stderr, one);
+
+        word_wrap_format(stderr, "Consequence: %.*s %.*s/%.*s%s%.*s %.*s",
             TEXT_OF(GET_TEXT(one, Consequence.effect)), TEXT_OF(plan_print_type(one, arena)),
-            TEXT_OF(GET_TEXT(one, Consequence.name)), TEXT_OF(GET_TEXT(one, Consequence.why)));
+            TEXT_OF(GET_TEXT(one, Consequence.name)), namespace.size > 0 ? " -n " : "",
+            TEXT_OF(namespace), TEXT_OF(GET_TEXT(one, Consequence.why)));
     }
     print_breakage(&(struct plan_print){.arena = arena}, answer, stderr);
 }

@@ -132,3 +132,18 @@ TEST(a_column_whose_cells_are_all_too_wide_is_wrapped)
     assert_int_equal(buffer_append(&written, "", 1), ERR_OK);
     assert_non_null(strstr((const char *)written.base, "eleven\n      twelve\n"));
 }
+
+TEST(an_object_stays_on_one_line_with_its_namespace)
+{
+    AUTO(text_table_deinit) struct text_table rows = {0};
+    AUTO(buffer_deinit) struct buffer written = {.size_max = 1024};
+
+    text_table_init(&rows);
+    text_table_add_line(
+        &rows, (const char *[]){"1", "a", "created deployment/frontend -n shop", NULL});
+    assert_int_equal(
+        text_table_write_styled(&rows, (struct terminal_style){.columns = 38}, &written), ERR_OK);
+    assert_int_equal(buffer_append(&written, "", 1), ERR_OK);
+    assert_string_equal(
+        (const char *)written.base, "1  a  created\n      deployment/frontend -n shop\n");
+}

@@ -23,6 +23,8 @@ TEST(text_breaks_between_words)
 {
     assert_string_equal(wrap("it's one  two three", 10, WORD_WRAP_TEXT), "it's one|two|three|");
     assert_string_equal(wrap("a deployment/web b", 1, WORD_WRAP_TEXT), "a|deployment/web|b|");
+    assert_string_equal(
+        wrap("a pod/b -n c: use -n d", 1, WORD_WRAP_TEXT), "a|pod/b -n c:|use|-n|d|");
     assert_string_equal(wrap(" a  b ", 0, WORD_WRAP_TEXT), " a  b |");
     assert_string_equal(wrap("", 10, WORD_WRAP_TEXT), "|");
 }
