@@ -233,7 +233,8 @@ static void answer_lookups(const struct api_rig *rig, const struct core_catchup 
         if (change->revision > asked->after) {
             rollback_history_add_author(asked->history, change_key(change),
                 is_status_update(change) ? AUTHORSHIP_CLUSTER : rig->authors.base[i]);
-            rollback_history_add_change(asked->history, change->before, change->after);
+            rollback_history_add_change(
+                asked->history, change->before, change->after, bytes_of(NULL, 0));
         }
     }
 }

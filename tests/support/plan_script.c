@@ -44,6 +44,7 @@ static struct {
     struct view *then, *after;
     struct change_list changes; /* The index is the revision minus 1. */
     enum authorship author, authors[CHANGES_MAX];
+    struct bytes program, programs[CHANGES_MAX];
     unsigned scopes;
     bool is_other, omits_contents, lacks_history, is_incomplete;
 } rig;
@@ -204,6 +205,7 @@ static void commit(struct bytes key, struct object *after)
 
     assert_true(rig.changes.count < CHANGES_MAX);
     rig.authors[rig.changes.count] = rig.author;
+    rig.programs[rig.changes.count] = rig.program;
     change_list_append(&rig.changes, change);
     object_unref(object_map_put(&rig.last, object_ref(last)));
     if (script.outcome.before != NULL && script.outcome.settled == NULL) {
@@ -394,6 +396,22 @@ static void add_scope(const char *name)
     }
 }
 
+static void set_author(char *words)
+{
+    const char *who = strsep(&words, " ");
+
+    rig.is_other = strcmp(who, "other") == 0;
+    rig.program = bytes_of_string(words != NULL ? words : "");
+    if (strcmp(who, "account") == 0) {
+        rig.author = AUTHORSHIP_ACCOUNT;
+    } else if (strcmp(who, "unknown") == 0) {
+        rig.author = AUTHORSHIP_UNKNOWN;
+        rig.program = bytes_of_string(ROLLBACK_DELETER_UNKNOWN);
+    } else {
+        rig.author = strcmp(who, "cluster") == 0 ? AUTHORSHIP_CLUSTER : AUTHORSHIP_USER;
+    }
+}
+
 static void run_command(char *words)
 {
     const char *first = strsep(&words, " ");
@@ -412,14 +430,7 @@ static void run_command(char *words)
     } else if (text_is(verb, "manages")) {
         set_manager(words);
     } else if (text_is(verb, "as")) {
-        rig.is_other = strcmp(words, "other") == 0;
-        if (strcmp(words, "account") == 0) {
-            rig.author = AUTHORSHIP_ACCOUNT;
-        } else if (strcmp(words, "cluster") == 0) {
-            rig.author = AUTHORSHIP_CLUSTER;
-        } else {
-            rig.author = AUTHORSHIP_USER;
-        }
+        set_author(words);
     } else if (text_is(verb, "name")) {
         while (words != NULL) {
             add_scope(strsep(&words, " "));
@@ -511,7 +522,8 @@ enum err script_plan(void)
             const struct change *change = &rig.changes.items[i];
 
             rollback_history_add_author(&script.history, change_key(change), rig.authors[i]);
-            rollback_history_add_change(&script.history, change->before, change->after);
+            rollback_history_add_change(
+                &script.history, change->before, change->after, rig.programs[i]);
         }
         rollback_history_finish(&script.history);
     }

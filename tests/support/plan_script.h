@@ -16,6 +16,7 @@
  *   controls, owns OWNER OBJECT... Add an owner reference.
  *   manages NAME[/SUBRESOURCE] OBJECT PATH...   Set the fields of a field manager.
  *   as user|account|cluster|other  Who writes next; "other" is a user outside the session.
+ *   as account PROGRAM, as unknown              With a user agent; a mirror lacks the author.
  *   then, after, now, planned, settled          Take that view. `now` defaults to the end.
  *   name OBJECT...                 Add to the scope, which is otherwise the cluster.
  *   --FLAG...                      Set options; see set_flag().

@@ -10,7 +10,9 @@
 #include "history/rollback/kinds/rollback_trash.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
+#include "history/rollback/plan/rollback_operators.h"
 #include "history/rollback/plan/rollback_replacement.h"
+#include "history/rollback/plan/rollback_retired.h"
 #include "history/rollback/scope/rollback_managers.h"
 #include "history/rollback/scope/rollback_mirror.h"
 #include "history/rollback/scope/rollback_owner.h"
@@ -153,7 +155,7 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
     step.managers = planner->options->is_exact
                         ? rollback_exact_managers(planner, subject)
                         : rollback_managers_combine(tree, &subject->was, &subject->is);
-    rollback_facts_keep_maintained(planner, subject, &subject->is, &target, &step);
+    rollback_operators_keep_fields(planner, subject, &target, &step);
     rollback_exclude_fields(planner, subject, &target, &step);
     rollback_replicas_keep(planner, subject, &target, &step);
     if (doc_is_equal(&current, &target)) {
@@ -584,6 +586,9 @@ static enum err choose_step(
     }
     if (subject->then == NULL) {
         return delete_new(planner, subject);
+    }
+    if (rollback_retired_has(planner, subject)) {
+        return rollback_retired_leave(planner, subject);
     }
     if (rollback_managers_is_version(subject->then, subject->now)) {
         return protect(planner, subject);

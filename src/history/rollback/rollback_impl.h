@@ -144,11 +144,6 @@ void rollback_copy_controller_annotations(
 
 /* -- rollback_facts.c -------------------------------------------------------------------------- */
 
-/* Give the fields of `target` that an operator maintains their values in `latest`, with a note. */
-void rollback_facts_keep_maintained(struct rollback_planner *planner,
-    const struct rollback_subject *subject, const struct doc *latest, struct doc *target,
-    struct rollback_step *step);
-
 /* Why a new object stays that only an operator has written, or that its tool would keep. Empty for
  * any other. */
 struct bytes rollback_facts_keep_new(

@@ -76,6 +76,62 @@ def keys_in_a_placeholder_outlast_repeated_rollbacks(cluster):
         expect(found["data"] == renewed and "labels" not in found["metadata"], found)
 
 
+def connect_as(cluster, account, program):
+    cluster.k("create", "serviceaccount", account)
+    cluster.k("create", "rolebinding", account, "--clusterrole=cluster-admin",
+              "--serviceaccount=default:" + account)
+    client = cluster.connect(token=cluster.k("create", "token", account).strip())
+    client.headers["User-Agent"] = program + "/v1"
+    return client
+
+
+def an_admitted_job_goes_on_running(cluster):
+    jobs = "/apis/batch/v1/namespaces/default/jobs"
+    flavor = {"template": {"spec": {"nodeSelector": {"flavor": "a100"}}}}
+    with connect_as(cluster, "queue", "kueue") as queue, connect_as(
+            cluster, "ci", "kubectl") as pipeline:
+        for name in ("admitted", "resumed"):
+            pipeline.ask("POST", jobs, {"metadata": {"name": name}, "spec": {
+                "suspend": True, "template": {"spec": {
+                    "restartPolicy": "Never", "nodeSelector": {"pool": "batch"},
+                    "containers": [{"name": "app", "image": "app"}]}}}})
+        target = cluster.revision()
+        queue.ask("PATCH", jobs + "/admitted", {"spec": {"suspend": False, **flavor}})
+        pipeline.ask("PATCH", jobs + "/resumed", {"spec": {"suspend": False}})
+    admitted = cluster.call("GET", jobs + "/admitted")["spec"]
+    cluster.k("annotate", "job/admitted", "by=mistake")
+    for _ in range(2):
+        expect("kueue maintains it" in roll_back(cluster, target, "ns/default"), "the reason")
+        found = cluster.call("GET", jobs + "/admitted")
+        expect(found["spec"] == admitted and "annotations" not in found["metadata"], found)
+    expect(cluster.call("GET", jobs + "/resumed")["spec"]["suspend"], "the pipeline's is undone")
+
+
+def a_retired_machine_stays_deleted_unless_its_pool_changed(cluster):
+    def machines():
+        return [one["metadata"]["name"] for one in cluster.call("GET", path("Machine"))["items"]]
+
+    for kind in ("Machine", "Fleet"):
+        cluster.call("POST", CRDS, definition(kind))
+    owners = owned_by(cluster.call("POST", path("Fleet"), resource("Fleet", "a")), "")
+    del owners["name"], owners["ownerReferences"][0]["controller"]
+    with connect_as(cluster, "scaler", "karpenter") as scaler, connect_as(
+            cluster, "cleanup", "kubectl") as pipeline:
+        for name in ("drained", "named", "retired"):
+            scaler.ask("POST", path("Machine"), resource(
+                "Machine", name, {"finalizers": ["a.test/b"], **owners}))
+        target = cluster.revision()
+        for name in machines():
+            (pipeline if name == "drained" else scaler).ask("DELETE", path("Machine", name))
+            scaler.ask("PATCH", path("Machine", name), {"metadata": {"finalizers": None}})
+    text = roll_back(cluster, target, "ns/default", "machine/named")
+    expect("deleted since; karpenter maintains it" in text, text)
+    expect(machines() == ["drained", "named"], machines())
+    cluster.edit(path("Fleet", "a"), lambda one: one["spec"].update(color="red"))
+    roll_back(cluster, target, "ns/default")
+    expect("retired" in machines(), "the deletion may have been a reaction")
+
+
 def an_adopted_secret_outlives_its_new_owner(cluster):
     cluster.call("POST", CRDS, definition("Store"))
     cluster.call("POST", CORE + "secrets", {"metadata": {"name": "password"}})
@@ -197,6 +253,8 @@ def a_handwritten_endpoint_slice_is_the_users(cluster):
 if __name__ == "__main__":
     main(1, [a_recreated_object_gets_its_last_status, a_renewed_key_stays_unless_it_is_named,
              keys_in_a_placeholder_outlast_repeated_rollbacks,
+             an_admitted_job_goes_on_running,
+             a_retired_machine_stays_deleted_unless_its_pool_changed,
              an_adopted_secret_outlives_its_new_owner,
              replicas_are_left_only_to_an_autoscaler_that_remains,
              a_period_is_reverted_in_a_namespace_by_list_keys,

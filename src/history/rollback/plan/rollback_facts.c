@@ -11,126 +11,14 @@
 #include "history/releases/release.h"
 #include "history/replay/entries/redacted.h"
 #include "history/rollback/plan/doc_path.h"
-#include "history/rollback/plan/rollback_merge.h"
+#include "history/rollback/plan/rollback_operators.h"
 #include "history/rollback/scope/rollback_managers.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "schema/field_set.h"
 #include "schema/generation.h"
-#include "state/mirror.h"
 #include "state/object_custom.h"
 
-/* -- What operators maintain ------------------------------------------------------------------- */
-
-/* Operators give their workloads an owner. One without an owner comes from a pipeline. Permissions
- * are always rolled back, whoever granted them. */
-static bool may_keep(const struct rollback_planner *planner, const struct rollback_subject *subject)
-{
-    return !subject->is_named && planner->source->history != NULL &&
-           !rollback_is_workload(subject->kind) &&
-           !text_is(subject->key.group, "rbac.authorization.k8s.io");
-}
-
-static struct bytes explain(struct tree *tree, struct bytes manager)
-{
-    return text_format(
-        tree->arena, "%.*s maintains it: to roll it back anyway, name it", TEXT_OF(manager));
-}
-
-/* The fields of one manager, and those of all others. */
-struct ownership {
-    struct bytes manager;
-    struct doc own, others;
-};
-
-static void add_fields(struct tree *tree, const struct doc *object, struct ownership *ownership)
-{
-    FOR_EACH (entry, GET_LIST(object, Object.metadata.managedFields)) {
-        struct doc *set =
-            bytes_are_equal(GET_TEXT(entry, ManagedFieldsEntry.manager), ownership->manager)
-                ? &ownership->own
-                : &ownership->others;
-
-        if (GET_TEXT(entry, ManagedFieldsEntry.subresource).size == 0 &&
-            rollback_managers_fields(entry) != NULL) {
-            *set = field_set_union(tree, set, rollback_managers_fields(entry));
-        }
-    }
-}
-
-/* `target` with the latest values of the fields that `manager` maintains: it wrote the object
- * before the target revision too, and nobody else has had these fields. */
-static struct doc with_maintained(struct tree *tree, const struct rollback_subject *subject,
-    const struct doc *latest, struct bytes manager, const struct doc *target)
-{
-    static const char *const others[] = {
-        "metadata ownerReferences", "metadata finalizers", "status"};
-    struct ownership ownership = {.manager = manager, .own = doc_object(), .others = doc_object()};
-    struct doc merged;
-
-    add_fields(tree, &subject->was, &ownership);
-    if (ownership.own.count == 0) {
-        return *target;
-    }
-    add_fields(tree, latest, &ownership);
-    merged = rollback_merge_fields(tree, subject->kind, &ownership.own, latest, target);
-    merged = rollback_merge_fields(tree, subject->kind, &ownership.others, target, &merged);
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        doc_path_set(tree, &merged, others[i], doc_path_get(target, others[i]));
-    }
-    return merged;
-}
-
-/* Let `manager` go on owning the fields that it added since, or the next plan would remove them. */
-static void keep_ownership(struct tree *tree, const struct rollback_subject *subject,
-    const struct doc *latest, struct bytes manager, struct doc *managers)
-{
-    struct ownership ownership = {.manager = manager, .own = doc_object(), .others = doc_object()};
-
-    add_fields(tree, &subject->was, &ownership);
-    add_fields(tree, latest, &ownership);
-    ownership.own = field_set_difference(tree, &ownership.own, &ownership.others);
-    for (uint32_t i = 0; i < tree_count(managers); i++) {
-        struct doc *entry = &managers->elements[i];
-        const struct doc *fields = rollback_managers_fields(entry);
-
-        if (fields != NULL && GET_TEXT(entry, ManagedFieldsEntry.subresource).size == 0 &&
-            bytes_are_equal(GET_TEXT(entry, ManagedFieldsEntry.manager), manager)) {
-            *entry = tree_shallow(tree, entry);
-            SET_FIELD(tree, entry, ManagedFieldsEntry.fieldsV1,
-                field_set_union(tree, fields, &ownership.own));
-            return;
-        }
-    }
-}
-
-void rollback_facts_keep_maintained(struct rollback_planner *planner,
-    const struct rollback_subject *subject, const struct doc *latest, struct doc *target,
-    struct rollback_step *step)
-{
-    struct tree *tree = planner->tree;
-
-    FOR_EACH (
-        entry, may_keep(planner, subject) ? GET(latest, Object.metadata.managedFields) : NULL) {
-        const struct bytes manager = GET_TEXT(entry, ManagedFieldsEntry.manager);
-        const struct doc merged = authorship_may_be_operator(manager)
-                                      ? with_maintained(tree, subject, latest, manager, target)
-                                      : *target;
-
-        if (doc_is_equal(&merged, target)) {
-            continue;
-        }
-        if (rollback_authors_of(planner, subject).has_account) {
-            *target = merged;
-            keep_ownership(tree, subject, latest, manager, &step->managers);
-            rollback_add_note(tree, step, explain(tree, manager));
-        } else if (view_is_mirror(planner->source->now)) { /* It may lack audit records. */
-            rollback_add_note(tree, step,
-                text_format(tree->arena, "this reverts fields of %.*s, which may be an operator",
-                    TEXT_OF(manager)));
-        }
-    }
-}
+/* -- Deployment tools -------------------------------------------------------------------------- */
 
 /* Why the tool whose release is being reverted never deletes the object; NULL if it may. */
 static const char *find_tool_keep(
@@ -151,19 +39,9 @@ struct bytes rollback_facts_keep_new(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
     const char *why_kept = find_tool_keep(planner, subject);
-    const struct bytes manager = rollback_managers_operator(&subject->is);
-    struct rollback_authors authors;
 
-    if (why_kept != NULL) {
-        return bytes_of_string(why_kept);
-    }
-    if (manager.size == 0 || !may_keep(planner, subject) || rollback_rank(subject->kind) == 0 ||
-        rollback_is_admission_rule(subject->kind) || subject->kind->builtin == KIND_API_SERVICE) {
-        return bytes_of(NULL, 0);
-    }
-    authors = rollback_authors_of(planner, subject);
-    return authors.has_account && !authors.has_user ? explain(planner->tree, manager)
-                                                    : bytes_of(NULL, 0);
+    return why_kept != NULL ? bytes_of_string(why_kept)
+                            : rollback_operators_keep_new(planner, subject);
 }
 
 void rollback_facts_note_gitops(struct rollback_planner *planner, struct rollback_step *step)
@@ -207,7 +85,8 @@ void rollback_facts_undelete(struct rollback_planner *planner,
     struct doc last = subject->was;
 
     if (planner->source->is_fork ||
-        !(is_custom || is_service || (may_keep(planner, subject) && has_operator(&last)))) {
+        !(is_custom || is_service ||
+            (rollback_operators_may_keep(planner, subject) && has_operator(&last)))) {
         return;
     }
     object = rollback_history_last(planner->source->history, subject->then);
@@ -221,7 +100,7 @@ void rollback_facts_undelete(struct rollback_planner *planner,
             return;
         }
         last = rollback_open(planner, subject->kind, object);
-        rollback_facts_keep_maintained(planner, subject, &last, &step->wanted, step);
+        rollback_operators_keep_renewed(planner, subject, &last, &step->wanted, step);
     }
     if (is_service) {
         rollback_service_keep_assigned(tree, subject, &last, &step->wanted);

@@ -2,7 +2,7 @@
 /*
  * Defines the objects that a rollback skips, and the fields that keep their current value.
  *
- * Replica counts are in rollback_replicas.c, what operators maintain in rollback_facts.c, and
+ * Replica counts are in rollback_replicas.c, what operators maintain in rollback_operators.c, and
  * objects with a controller in rollback.c.
  */
 #include "history/rollback/rollback_impl.h"

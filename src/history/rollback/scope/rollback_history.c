@@ -2,11 +2,14 @@
 #include "history/rollback/scope/rollback_history.h"
 
 #include "base/auto.h"
+#include "base/check.h"
+#include "base/pack.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "controllers/lookup.h"
 #include "history/replay/index/log_filter.h"
 #include "history/replay/past.h"
+#include "state/mirror.h"
 #include "state/object_peek.h"
 
 enum { KEYS_SIZE_MAX = 256 << 20, OTHERS_MAX = 4096 };
@@ -29,6 +32,8 @@ void rollback_history_deinit(struct rollback_history *history)
     object_map_deinit(&history->by_users);
     object_map_deinit(&history->by_accounts);
     object_map_deinit(&history->last);
+    object_map_deinit(&history->deleters);
+    object_map_deinit(&history->retired);
     object_map_deinit(&history->removals.pending);
     object_map_deinit(&history->removals.answered);
     object_map_deinit(&history->removed);
@@ -87,9 +92,26 @@ const struct object *rollback_history_last(
     return object_map_get(&history->last, object_key_encoded(then));
 }
 
-const struct object *rollback_history_removed(struct rollback_history *history, struct bytes key)
+struct bytes rollback_history_deleter(struct rollback_history *history, const struct object *then)
+{
+    const struct object *deleter =
+        rollback_history_last(history, then) != NULL
+            ? object_map_get(&history->deleters, object_key_encoded(then))
+            : NULL;
+
+    return deleter != NULL ? object_peek_text(deleter, "metadata", "name") : bytes_of(NULL, 0);
+}
+
+static struct object *create_placeholder(struct bytes key, struct bytes body)
 {
     static const uint8_t uid[OBJECT_UID_SIZE];
+
+    return object_create(&(struct object_parts){
+        .key = key, .uid = uid, .created_revision = 1, .revision = 1, .body = body});
+}
+
+const struct object *rollback_history_removed(struct rollback_history *history, struct bytes key)
+{
     AUTO(object_release) struct object *placeholder = NULL;
 
     if (history == NULL) {
@@ -98,11 +120,7 @@ const struct object *rollback_history_removed(struct rollback_history *history, 
     if (object_map_get(&history->predicted, key) != NULL) {
         return object_map_get(&history->predicted, key);
     }
-    placeholder = object_create(&(struct object_parts){.key = key,
-        .uid = uid,
-        .created_revision = 1,
-        .revision = 1,
-        .body = bytes_of_string("\x80")});
+    placeholder = create_placeholder(key, bytes_of_string("\x80"));
     look_up(&history->removals, placeholder);
     return object_map_get(&history->removed, key);
 }
@@ -158,8 +176,23 @@ static bool is_live(const struct object *object)
     return object != NULL && !object_peek_has(object, "metadata", "deletionTimestamp");
 }
 
-void rollback_history_add_change(
-    struct rollback_history *history, const struct object *before, const struct object *after)
+static void add_deleter(struct rollback_history *history, struct bytes key, struct bytes program)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_HEADER_MAX};
+    struct pack_writer writer;
+
+    pack_writer_init(&writer, &body);
+    pack_write_map(&writer, 1);
+    pack_write_str(&writer, bytes_of_string("metadata"));
+    pack_write_map(&writer, 1);
+    pack_write_str(&writer, bytes_of_string("name"));
+    pack_write_str(&writer, program);
+    CHECK(pack_writer_result(&writer) == ERR_OK); /* It was a part of an entry's header. */
+    object_unref(object_map_put(&history->deleters, create_placeholder(key, buffer_bytes(&body))));
+}
+
+void rollback_history_add_change(struct rollback_history *history, const struct object *before,
+    const struct object *after, struct bytes program)
 {
     const struct object *then =
         is_live(before) && !is_live(after)
@@ -168,6 +201,7 @@ void rollback_history_add_change(
 
     if (then != NULL && is_version_of(then, before)) {
         put(&history->last, before);
+        add_deleter(history, object_key_encoded(before), program);
     }
 }
 
@@ -241,9 +275,25 @@ static enum err read_authors(
     return log_filter_read(&filter, before.index + 1, last.index, on_entry, history);
 }
 
+/* The server derives the default field manager from the user agent in the same way. */
+static struct bytes program_of(const struct entry_header *header)
+{
+    struct bytes agent = header->actor.agent, program = bytes_of(NULL, 0);
+
+    if (text_is(header->actor.method, MIRROR_BY_NONE) ||
+        text_is(header->actor.method, MIRROR_BY_FIELD_MANAGER)) {
+        return bytes_of_string(ROLLBACK_DELETER_UNKNOWN);
+    }
+    (void)text_next(&agent, '/', &program);
+    return authorship_of_entry(header) == AUTHORSHIP_ACCOUNT &&
+                   !text_is(program, ROLLBACK_DELETER_UNKNOWN)
+               ? program
+               : bytes_of(NULL, 0);
+}
+
 static enum err on_change(void *history, const struct past_change *change)
 {
-    rollback_history_add_change(history, change->before, change->after);
+    rollback_history_add_change(history, change->before, change->after, program_of(change->header));
     return ERR_OK;
 }
 

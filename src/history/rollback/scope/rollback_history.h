@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * What the planner needs from the log between the target state and now: who wrote an object, and
- * the last version of a deleted one.
+ * the last version of a deleted one and who deleted it.
  *
  * The planner cannot read the log. A lookup that has no answer yet is recorded as pending. The
  * caller then has the log read, and plans again. Most plans look nothing up.
@@ -16,6 +16,8 @@
 #include "history/rollback/scope/rollback_release.h"
 #include "state/change.h"
 #include "state/object_map.h"
+
+#define ROLLBACK_DELETER_UNKNOWN "unknown"
 
 struct past_log;
 
@@ -33,6 +35,8 @@ struct rollback_history {
     struct change_list by_others; /* What other users changed during the session, in log order. */
     struct object_map by_users, by_accounts; /* Objects that they wrote, apart from the status. */
     struct object_map last;
+    struct object_map deleters;  /* For each of `last`, a placeholder with the program's name. */
+    struct object_map retired;   /* The latest plan leaves these deleted (rollback_retired.h). */
     struct object_map removed;   /* Versions that a rollback to the target state has deleted. */
     struct object_map predicted; /* The same for an entry that was only simulated. */
     struct object_map collected; /* All that such an entry deletes, also indirectly. */
@@ -55,6 +59,10 @@ struct rollback_authors rollback_history_authors(
 const struct object *rollback_history_last(
     struct rollback_history *history, const struct object *then);
 
+/* The program that began that deletion with a ServiceAccount's token, by its user agent.
+ * ROLLBACK_DELETER_UNKNOWN if a mirror has no audit record of it, and empty in any other case. */
+struct bytes rollback_history_deleter(struct rollback_history *history, const struct object *then);
+
 /* The last version of the object with this encoded key, if its latest deletion was part of a
  * rollback to the same target state. Otherwise NULL. */
 const struct object *rollback_history_removed(struct rollback_history *history, struct bytes key);
@@ -72,11 +80,12 @@ const struct change *rollback_history_next_other(
 
 bool rollback_history_is_pending(const struct rollback_history *history);
 
-/* Record a write, or a change in log order, if a pending lookup needs it. */
+/* Record a write, or a change in log order, if a pending lookup needs it. `program` made the
+ * change, and has the form that rollback_history_deleter() returns. */
 void rollback_history_add_author(
     struct rollback_history *history, struct bytes key, enum authorship author);
-void rollback_history_add_change(
-    struct rollback_history *history, const struct object *before, const struct object *after);
+void rollback_history_add_change(struct rollback_history *history, const struct object *before,
+    const struct object *after, struct bytes program);
 
 /* Add what the pending lookups need from the revisions after `after`, up to `to`. Errors as
  * past_changes(). */

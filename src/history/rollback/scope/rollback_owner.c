@@ -85,6 +85,12 @@ static bool may_return(const struct rollback_source *source, const struct rollba
     return rollback_scope_covers(scope, key);
 }
 
+static bool is_retired(const struct rollback_source *source, const struct object *then)
+{
+    return then != NULL && source->history != NULL &&
+           object_map_get(&source->history->retired, object_key_encoded(then)) != NULL;
+}
+
 static enum rollback_owner classify_directly(const struct rollback_source *source,
     const struct rollback_scope *scope, const struct schema_kind *kind,
     const struct object_key *key, const struct object_owner *owner)
@@ -94,7 +100,7 @@ static enum rollback_owner classify_directly(const struct rollback_source *sourc
     bool returns =
         (object == NULL || rollback_custom_can_cancel(kind, view_get(source->then, key), object)) &&
         kind->builtin != KIND_POD && kind->builtin != KIND_SERVICE_ACCOUNT &&
-        may_return(source, scope, kind, key);
+        may_return(source, scope, kind, key) && !is_retired(source, view_get(source->then, key));
 
     object = returns ? view_get(source->then, key) : object;
     if (returns && object != NULL && rollback_is_terminating(object)) {

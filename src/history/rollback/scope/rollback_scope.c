@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/try.h"
 #include "history/rollback/kinds/rollback_stuck_pods.h"
+#include "history/rollback/plan/rollback_retired.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -283,8 +284,8 @@ static enum err open_stored(void *data, const struct schema_kind *kind, const st
     return object_doc_of(object, kind, 0, arena, out_doc);
 }
 
-/* Plan the scope. If Services compete for a port or address, plan again with the knowledge of what
- * the first plan frees. */
+/* Plan the scope. Plan again if it recreates objects that operators have retired. If Services
+ * compete for a port or address, plan again with the knowledge of what the first plan frees. */
 static enum err plan_steps(struct rollback_planner *planner)
 {
     AUTO(view_release) struct view *services = NULL;
@@ -293,7 +294,14 @@ static enum err plan_steps(struct rollback_planner *planner)
     const struct arena_mark mark = arena_mark(arena);
     enum err err;
 
+    rollback_retired_clear(planner);
     TRY(plan_scope(planner));
+    if (rollback_retired_find(planner)) {
+        arena_release(arena, mark);
+        *rollback = (struct rollback){.tree = rollback->tree};
+        TRY(plan_scope(planner));
+    }
+    TRY(rollback->tree.err);
     if (!rollback->moves_allocations) {
         return ERR_OK;
     }

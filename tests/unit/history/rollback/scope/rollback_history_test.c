@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "history/replay/past.h"
 #include "log/archive_lmdb_shelf.h"
+#include "state/mirror.h"
 #include "state/object_key.h"
 #include "support/history_rig.h"
 #include "unit/unit.h"
@@ -45,9 +46,9 @@ TEST(the_last_version_is_the_one_that_was_deleted)
     AUTO(object_release) struct object *second = version(2);
 
     assert_null(rollback_history_last(&history, first));
-    rollback_history_add_change(&history, first, second);
+    rollback_history_add_change(&history, first, second, bytes_of(NULL, 0));
     assert_null(rollback_history_last(&history, first));
-    rollback_history_add_change(&history, second, NULL);
+    rollback_history_add_change(&history, second, NULL, bytes_of(NULL, 0));
     rollback_history_finish(&history);
     assert_ptr_equal(rollback_history_last(&history, first), second);
 }
@@ -147,6 +148,37 @@ TEST_WITH(authors_are_found_for_all_operations_and_namespaces, setup, teardown)
             answer();
         }
     }
+}
+
+static bool is_deleter(const struct object *then, const char *program)
+{
+    return bytes_are_equal(rollback_history_deleter(&lookups, then), bytes_of_string(program));
+}
+
+TEST_WITH(the_deleter_is_the_account_that_began_the_deletion, setup, teardown)
+{
+    rig.agent = bytes_of_string("karpenter/v1 (linux/amd64)");
+    (void)history_rig_edit(&rig, "b", "{'metadata': [1, {'deletionTimestamp': 't'}]}");
+    rig.user = "system:serviceaccount:kube-system:karpenter";
+    (void)history_rig_delete(&rig, "a");
+    (void)history_rig_delete(&rig, "b");
+    assert_true(is_deleter(first_map, "") && is_deleter(second_map, ""));
+    answer();
+    assert_true(is_deleter(first_map, "karpenter"));
+    assert_true(is_deleter(second_map, ""));
+}
+
+TEST_WITH(only_a_mirror_has_unknown_deleters, setup, teardown)
+{
+    rig.user = "system:serviceaccount:default:a";
+    rig.agent = bytes_of_string(ROLLBACK_DELETER_UNKNOWN);
+    (void)history_rig_delete(&rig, "a");
+    rig.method = bytes_of_string(MIRROR_BY_NONE);
+    (void)history_rig_delete(&rig, "b");
+    assert_true(is_deleter(first_map, "") && is_deleter(second_map, ""));
+    answer();
+    assert_true(is_deleter(first_map, ""));
+    assert_true(is_deleter(second_map, ROLLBACK_DELETER_UNKNOWN));
 }
 
 TEST_WITH(only_a_deletion_by_the_same_rollback_counts_as_a_removal, setup, teardown)
