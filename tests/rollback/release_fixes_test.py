@@ -66,6 +66,23 @@ metadata:
 spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 {{ end }}
 """
+LABELLED = """
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: api, labels: {helm.sh/chart: "shop-{{ .Chart.Version }}"}}
+data: {{ toJson .Values.config }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, labels: {helm.sh/chart: "shop-{{ .Chart.Version }}"}}
+spec:
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata:
+      labels: {app: web, helm.sh/chart: "shop-{{ .Chart.Version }}"}
+      annotations: {checksum/config: "{{ toJson .Values.config | sha256sum }}"}
+    spec: {containers: [{name: main, image: "test.example/web:1"}]}
+"""
 COMMAND = re.compile(r"^  (fix|suspend|undo|then): +(.*)$", re.MULTILINE)
 SELF_HEAL = {"automated": {"selfHeal": True, "prune": True}}
 
@@ -273,6 +290,26 @@ def helm_would_do_more(team):
     expect_no_command("revert helm/shop@3")
 
 
+def later_version_labels(team):
+    yield
+    if team.cluster.mirror:
+        return
+    (team.chart / "templates/all.yaml").write_text(LABELLED)
+    for version, values in enumerate(("a=1,config.b=1", "a=2,config.b=1", "a=2,config.b=2",
+                                      "a=2,config.b=3"), 1):
+        (team.chart / "Chart.yaml").write_text(
+            "{apiVersion: v2, name: shop, version: %d.0.0}" % version)
+        team.run("helm upgrade --install shop %s -n %s --set-string config.%s"
+                 % (team.chart, team.name, values))
+    team.reckon("revert helm/shop@3 --yes -n", team.name, fails=True)
+    team.printed(r"keep +configmap/api .*(\(data.b\))")
+    team.reckon("revert helm/shop@2 --yes -n", team.name)
+    team.printed("(restart +deployment/web)")
+    found = team.cluster.find(team.key("ConfigMap", "api"))
+    expect(found["data"] == {"a": "1", "b": "3"}, "only the value of revision 2 is reverted")
+    expect(found["metadata"]["labels"]["helm.sh/chart"] == "shop-4.0.0", "the label stays")
+
+
 def adopted_claim(team):
     team.upgrade(1)
     claim = team.create("PersistentVolumeClaim", "data", spec={
@@ -425,7 +462,8 @@ def argo_application_set(team):
 
 HELM = [two_bad_upgrades, failed_and_then_edited, pruned_revision, later_release_with_a_worker,
         undo_that_would_break, edit_by_hand, revert_by_name, helm_would_do_more, adopted_claim,
-        worker_of_a_failed_revision, records_in_config_maps, revert_is_refused]
+        worker_of_a_failed_revision, records_in_config_maps, revert_is_refused,
+        later_version_labels]
 ARGO_CD = [argo_merged_commit, argo_parameter, argo_manual_sync, argo_application_set]
 
 

@@ -57,7 +57,7 @@ static bool is_digest_or_absent(const struct doc *value)
     return text.size >= DIGEST_SIZE_MIN;
 }
 
-static enum release_summary_part part_of(const struct diff_field *field)
+enum release_summary_part release_summary_part_of(const struct diff_field *field)
 {
     const struct bytes path = field->path;
     static const char *const versions[] = {"app.kubernetes.io/version", "helm.sh/chart", NULL};
@@ -214,7 +214,7 @@ void release_summary_add(struct release_summary *summary, struct tree *tree, str
             const enum release_summary_part part =
                 GET_BOOL(&fields->elements[i - 1], FieldChange.followsRename)
                     ? RELEASE_SUMMARY_CHECKSUMS
-                    : part_of(&field);
+                    : release_summary_part_of(&field);
 
             /* Argo CD adds and removes finalizers of its hooks. */
             if (!is_hook || part <= RELEASE_SUMMARY_SETTINGS) {

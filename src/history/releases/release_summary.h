@@ -35,6 +35,11 @@ struct release_summary {
     struct doc seen;       /* The objects, as a set. */
 };
 
+struct diff_field;
+
+/* The part in which a changed field is counted. */
+enum release_summary_part release_summary_part_of(const struct diff_field *field);
+
 /* Add a change as query_describe() gives it, newest first. `work` holds only temporary data. */
 void release_summary_add(struct release_summary *summary, struct tree *tree, struct tree *work,
     const struct doc *item, bool is_hook);

@@ -9,6 +9,7 @@
 #include "history/rollback/kinds/rollback_siblings.h"
 #include "history/rollback/kinds/rollback_trash.h"
 #include "history/rollback/plan/doc_path.h"
+#include "history/rollback/plan/rollback_derived.h"
 #include "history/rollback/plan/rollback_merge.h"
 #include "history/rollback/plan/rollback_operators.h"
 #include "history/rollback/plan/rollback_replacement.h"
@@ -102,6 +103,7 @@ static enum err find_target(struct rollback_planner *planner,
     if (source->after != NULL) {
         TRY(source->open(source->data, subject->kind, subject->after, source->arena, &after));
         after = rollback_restorable_fields(tree, subject->kind, &after);
+        rollback_derived_resolve(planner, out_target, &after, current);
         after = rollback_merge_by_lines(tree, subject->kind,
             (struct rollback_versions){out_target, &after, current}, &planner->is_partial);
         *out_target = tree_shallow(tree, &after);
@@ -434,6 +436,7 @@ static struct bytes find_later_use(
     if (subject->kind->builtin == KIND_POD) { /* Scheduling is nobody's change. */
         doc_path_set(planner->tree, &after, "spec nodeName", GET(&current, Pod.spec.nodeName));
     }
+    rollback_derived_resolve(planner, NULL, &after, &current);
     if (!doc_is_equal(&after, &current)) {
         return bytes_of_string("it was changed again later");
     }

@@ -10,6 +10,7 @@
 #include "history/diff/diff.h"
 #include "history/rollback/execution/rollback_progress.h"
 #include "history/rollback/plan/doc_path.h"
+#include "history/rollback/plan/rollback_derived.h"
 #include "history/rollback/plan/rollback_merge.h"
 #include "history/rollback/scope/rollback_managers.h"
 #include "history/rollback/scope/rollback_mirror.h"
@@ -175,6 +176,7 @@ static void find_remaining(struct rollback_planner *planner, const struct rollba
         struct doc after = rollback_open(planner, subject->kind, subject->after);
 
         after = compared_fields(tree, subject->kind, &after);
+        rollback_derived_resolve(planner, &target, &after, &planned);
         target = rollback_merge_forced(
             tree, subject->kind, (struct rollback_versions){&target, &after, &planned});
     }

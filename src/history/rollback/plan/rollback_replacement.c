@@ -8,6 +8,7 @@
 #include "controllers/lookup/lookup_view.h"
 #include "history/replay/entries/redacted.h"
 #include "history/rollback/plan/doc_path.h"
+#include "history/rollback/plan/rollback_derived.h"
 #include "history/rollback/plan/rollback_merge.h"
 #include "history/rollback/rollback_impl.h"
 #include "history/rollback/scope/rollback_owner.h"
@@ -151,13 +152,15 @@ static void add_later_changes(struct rollback_planner *planner, struct rollback_
     static const char *const own_paths[] = {
         "apiVersion", "kind", "metadata", "status", ROLLBACK_RESTARTED};
     struct tree *tree = planner->tree;
-    const struct doc then = rollback_restorable_fields(tree, subject->kind, &subject->was);
-    const struct doc after = fields_of(planner, subject->kind, subject->after);
     const struct doc last = fields_of(planner, subject->kind, subject->replaced);
-    const struct doc merged = rollback_merge_by_lines(tree, subject->kind,
-        (struct rollback_versions){&then, &after, &last}, &planner->is_partial);
-    struct doc result = tree_shallow(tree, &merged);
+    struct doc then = rollback_restorable_fields(tree, subject->kind, &subject->was);
+    struct doc after = fields_of(planner, subject->kind, subject->after);
+    struct doc merged, result;
 
+    rollback_derived_resolve(planner, &then, &after, &last);
+    merged = rollback_merge_by_lines(tree, subject->kind,
+        (struct rollback_versions){&then, &after, &last}, &planner->is_partial);
+    result = tree_shallow(tree, &merged);
     for (size_t i = 0; i < sizeof own_paths / sizeof own_paths[0]; i++) {
         doc_path_set(tree, &result, own_paths[i], doc_path_get(&subject->was, own_paths[i]));
     }
