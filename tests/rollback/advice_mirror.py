@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Advice of a mirror. Its source is Kubernetes, whose controllers decide whether advice works."""
 
+from tests.programs.harness import expect
 from tests.rollback.advice import follows
+from tests.rollback.cluster import DEFINITION
 from tests.support.polling import wait_for
 
 
@@ -91,3 +93,36 @@ def field_managers_not_restored(user):
     user.reckon("undelete", key, "--apply-to", user.kubeconfig(user.account))
     user.run(apply % "blue" + user.printed("may need( [a-z-]+)"))
     user.expect_restored(key)
+
+
+@follows("maintains it: to roll it back anyway, name it", needs_mirror=True)
+def operators_without_audit_records(user):
+    cluster = user.cluster
+    queue, scaler = (cluster.service_account(name, name + "/v1") for name in ("kueue", "karpenter"))
+    user.create(DEFINITION.kind, DEFINITION.name)
+    user.wait(user.key("Widget", ""))
+    old, new = (user.key("Widget", name) for name in ("old", "new"))
+
+    def launch(key):
+        cluster.create(key, scaler, spec={"size": 1})
+        cluster.patch(key, scaler, "/status", status={"primary": 1})
+
+    launch(old)
+    job = user.create("Job", "train", spec={"suspend": True, "template": {"spec": {
+        "restartPolicy": "Never", "containers": [{"name": "app", "image": "app"}]}}})
+    user.wait(job, lambda one: one["status"].get("conditions"))
+    good = user.mark(old, job)
+    cluster.patch(job, queue, spec={
+        "suspend": False, "template": {"spec": {"nodeSelector": {"flavor": "a100"}}}})
+    launch(new)
+    scaler.ask("DELETE", cluster.path(old))
+    user.break_settings()
+    user.mark(old, new, job)
+    user.roll_back(good, apply_to(user))
+    user.expect_restored()
+    user.expect_exists(new)
+    user.printed("(by an unknown author)")
+    expect(not cluster.find(old), "the retired object stays deleted")
+    expect(not cluster.find(job)["spec"]["suspend"], "the Job goes on running")
+    user.reckon("rollback", old, "--to", good, "--yes", apply_to(user))
+    user.expect_exists(old)
