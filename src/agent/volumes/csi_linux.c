@@ -20,10 +20,12 @@
 
 enum { CALL_MS = 120000 };
 
-/* Node capabilities, as CSI numbers them. */
+/* Node capabilities, as CSI numbers them.
+ * See CSI spec, "NodeGetCapabilities". */
 enum { CAN_STAGE = 1, CAN_EXPAND = 3, CAN_MULTI_WRITER = 5, CAN_MOUNT_GROUP = 6 };
 
-/* Kubernetes access modes and their CSI numbers. */
+/* Kubernetes access modes and their CSI numbers.
+ * See kubernetes pkg/volume/csi/csi_client.go, getNodeV1AccessModeMapper(). */
 static const struct {
     const char *mode;
     unsigned number;
@@ -120,7 +122,8 @@ static enum csi_outcome send_call(struct csi_call *call, const char *method, str
     return send_for_status(call, method, &status, error);
 }
 
-/* Like the kubelet, use the volume's first access mode. */
+/* Like the kubelet, use the volume's first access mode.
+ * See kubernetes pkg/volume/csi/csi_mounter.go, SetUpAt(). */
 static unsigned mode_of(const struct doc *spec, unsigned capabilities)
 {
     const struct doc *list = GET(spec, PersistentVolumeSpec.accessModes);
@@ -186,6 +189,7 @@ enum err csi_check(const struct csi_kept *volume, struct error *error)
     return ERR_OK;
 }
 
+/* See kubernetes pkg/volume/csi/csi_attacher.go, makeDeviceMountPath(). */
 const char *csi_staging_path(const char *root, const struct csi_kept *volume, struct arena *arena)
 {
     uint8_t hash[SHA256_SIZE];
@@ -198,6 +202,7 @@ const char *csi_staging_path(const char *root, const struct csi_kept *volume, st
         .base;
 }
 
+/* See kubernetes pkg/volume/csi/csi_mounter.go, GetPath(). */
 const char *csi_target_path(
     const char *root, const char *pod_uid, const char *name, struct arena *arena)
 {
@@ -260,6 +265,7 @@ static void put_capability(
     protobuf_put_head(writer, number, writer->size - begin);
 }
 
+/* The field numbers are those of CSI spec, "NodeStageVolume". */
 static enum csi_outcome stage(
     const struct csi_volume *volume, const struct params *params, struct error *error)
 {
@@ -276,6 +282,7 @@ static enum csi_outcome stage(
     return send_call(&call, "/csi.v1.Node/NodeStageVolume", error);
 }
 
+/* The field numbers are those of CSI spec, "NodePublishVolume". */
 static enum csi_outcome publish(
     const struct csi_volume *volume, const struct params *params, struct error *error)
 {
@@ -374,7 +381,8 @@ enum csi_outcome csi_stage(
 
 /* The record is written first, because a call without a response may have mounted something. If the
  * very first call fails for good, the record is removed: there is nothing to undo, and the driver
- * may reject the attempt. */
+ * may reject the attempt.
+ * See kubernetes pkg/volume/csi/csi_mounter.go, SetUpAt(). */
 enum err csi_publish(const struct csi_volume *volume, struct arena *arena,
     struct csi_mount *out_mount, struct error *error)
 {
@@ -404,6 +412,7 @@ enum err csi_publish(const struct csi_volume *volume, struct arena *arena,
     return error->code;
 }
 
+/* The field numbers are those of CSI spec, "NodeExpandVolume". */
 enum csi_outcome csi_expand(
     const struct csi_volume *volume, uint64_t size, struct arena *arena, struct error *error)
 {
@@ -434,7 +443,8 @@ enum csi_outcome csi_expand(
 /* -- Unmounting -------------------------------------------------------------------------------- */
 
 /* Unpublish or unstage `path`. NOT_FOUND from the driver counts as success, unless the path is
- * still mounted. */
+ * still mounted.
+ * This differs from CSI spec, "NodeUnpublishVolume Errors", which asks for a retry. */
 static enum csi_outcome undo(const struct csi_driver_way *way, const struct csi_record *record,
     const char *method, const char *path, struct error *error)
 {

@@ -12,6 +12,7 @@
 
 enum { NAMES_SIZE_MAX = 64 << 10 };
 
+/* See kubernetes pkg/volume/csi/nodeinfomanager/nodeinfomanager.go, updateTopologyLabels(). */
 const struct csi_segment *csi_node_doc_conflict(
     const struct doc *node, const struct csi_driver *driver)
 {
@@ -28,7 +29,8 @@ const struct csi_segment *csi_node_doc_conflict(
     return NULL;
 }
 
-/* The annotation's value: {"DRIVER":"NODE_ID"}. */
+/* The annotation's value: {"DRIVER":"NODE_ID"}.
+ * See kubernetes pkg/volume/csi/nodeinfomanager/nodeinfomanager.go, updateNodeIDInNode(). */
 static struct doc names_text(struct tree *tree, const struct csi_node_info *info)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = NAMES_SIZE_MAX};

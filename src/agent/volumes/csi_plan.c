@@ -48,7 +48,8 @@ enum err csi_plan_make(const struct doc *volume, struct arena *arena, struct csi
     return ERR_OK;
 }
 
-/* "csi-" and the hash of the pod's uid and the volume's name, as the kubelet calls it. */
+/* "csi-" and the hash of the pod's uid and the volume's name, as the kubelet calls it.
+ * See kubernetes pkg/volume/csi/csi_mounter.go, makeVolumeHandle(). */
 static struct doc inline_handle(struct tree *tree, const struct doc *pod, const char *name)
 {
     uint8_t hash[SHA256_SIZE];
@@ -176,6 +177,7 @@ bool csi_plan_ask(const struct csi_plan *plan, const struct doc *pod, struct are
 
 /* -- Fetched objects --------------------------------------------------------------------------- */
 
+/* See kubernetes-csi/docs book/src/csi-driver-object.md, `volumeLifecycleModes`. */
 static enum err take_driver(
     struct csi_plan *plan, const struct doc *answer, struct arena *arena, struct error *error)
 {
@@ -285,6 +287,7 @@ bool csi_plan_skip(struct csi_plan *plan, const struct error *cause)
 
 /* -- Results ----------------------------------------------------------------------------------- */
 
+/* See kubernetes-csi/docs book/src/pod-info.md and ephemeral-local-volumes.md. */
 static void add_pod(
     struct tree *tree, const struct csi_plan *plan, const struct doc *pod, struct doc *attributes)
 {
@@ -300,6 +303,7 @@ static void add_pod(
     tree_set(tree, attributes, POD_INFO "ephemeral", doc_text(plan->is_inline ? "true" : "false"));
 }
 
+/* See kubernetes-csi/docs book/src/token-requests.md. */
 static void add_tokens(struct tree *tree, const struct csi_plan *plan, struct doc *map)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = TOKENS_SIZE_MAX};
@@ -337,6 +341,7 @@ bool csi_plan_is_repeated(const struct csi_plan *plan)
     return GET_BOOL(&plan->driver, CSIDriver.spec.requiresRepublish);
 }
 
+/* See kubernetes-csi/docs book/src/support-fsgroup.md. */
 bool csi_plan_applies_fs_group(const struct csi_plan *plan)
 {
     struct bytes policy = GET_TEXT(&plan->driver, CSIDriver.spec.fsGroupPolicy);

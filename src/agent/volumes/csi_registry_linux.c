@@ -86,7 +86,8 @@ static enum err read_topology(struct bytes topology, struct csi_driver *driver, 
     return ERR_OK;
 }
 
-/* Call NodeGetInfo on the driver's own socket. */
+/* Call NodeGetInfo on the driver's own socket.
+ * See CSI spec, "NodeGetInfo". */
 static enum err read_node(const struct csi_registry *registry, struct csi_driver *driver,
     bool is_slow, struct error *error)
 {
@@ -162,6 +163,7 @@ static enum err read_device_plugin(
     return error_set(error, ERR_UNSUPPORTED, "the device plugin does not support v1beta1");
 }
 
+/* See kubernetes/kubelet pkg/apis/pluginregistration/v1/api.proto, PluginInfo. */
 static enum err read_info(
     struct bytes info, const char *socket, struct csi_driver *driver, struct error *error)
 {

@@ -9,6 +9,9 @@
 
 enum { HELM_RELEASE, KUSTOMIZATION, APPLICATION };
 
+/* The labels: helm-controller internal/postrender/common_renderer.go, originLabels();
+ * kustomize-controller internal/controller/kustomization_controller.go, SetOwnerLabels(); argo-cd
+ * docs/user-guide/resource_tracking.md, "Use custom label". */
 static const struct gitops_source sources[] = {
     [HELM_RELEASE] = {"Flux", "helm.toolkit.fluxcd.io", "helmreleases",
         "helm.toolkit.fluxcd.io/name", "helm.toolkit.fluxcd.io/namespace",
@@ -20,7 +23,8 @@ static const struct gitops_source sources[] = {
         "{\"spec\":{\"syncPolicy\":{\"automated\":null}}}"},
 };
 
-/* The tracking ID is "[NAMESPACE_]NAME:...". */
+/* The tracking ID is "[NAMESPACE_]NAME:...".
+ * See argo-cd docs/user-guide/resource_tracking.md, and util/argo/argo.go, AppInstanceName(). */
 static void read_application(const struct doc *labels, const struct doc *annotations,
     bool is_by_argo_cd, struct object_key *key)
 {

@@ -74,6 +74,9 @@ bool gitops_tracking_parse(
     return true;
 }
 
+/* See kustomize-controller docs/spec/v1/kustomizations.md, "Target namespace", "Prune" and "Force";
+ * argo-cd docs/user-guide/sync-options.md, "Create Namespace", and docs/user-guide/auto_sync.md,
+ * "Automatic Pruning". */
 const char *gitops_tracking_configure(struct gitops_release *release, const struct doc *spec)
 {
     static const char *const unknown[] = {"RespectIgnoreDifferences=true", "Replace=true"};
@@ -107,6 +110,7 @@ const char *gitops_tracking_configure(struct gitops_release *release, const stru
 
 /* -- Hooks ------------------------------------------------------------------------------------- */
 
+/* See helm pkg/release/v1/hook.go; argo-cd gitops-engine/pkg/sync/hook/hook.go, Types(). */
 struct bytes gitops_tracking_hook(enum gitops_tool tool, const struct doc *object)
 {
     const struct bytes argo = annotation_of(object, ARGO "hook");
@@ -117,6 +121,7 @@ struct bytes gitops_tracking_hook(enum gitops_tool tool, const struct doc *objec
     return tool == GITOPS_ARGO_CD && argo.size > 0 ? argo : annotation_of(object, "helm.sh/hook");
 }
 
+/* See argo-cd docs/user-guide/sync-waves.md, and docs/user-guide/helm.md, "Helm Hooks". */
 bool gitops_tracking_is_idle_hook(struct bytes events)
 {
     struct bytes event;
@@ -131,6 +136,8 @@ bool gitops_tracking_is_idle_hook(struct bytes events)
     return true;
 }
 
+/* See helm pkg/action/hooks.go, deleteHookByPolicy(); argo-cd
+ * gitops-engine/pkg/sync/hook/delete_policy.go, DeletePolicies(). */
 bool gitops_tracking_is_transient(enum gitops_tool tool, const struct doc *manifest)
 {
     const struct bytes events = gitops_tracking_hook(tool, manifest);
@@ -150,7 +157,8 @@ bool gitops_tracking_is_transient(enum gitops_tool tool, const struct doc *manif
 
 /* -- Members ----------------------------------------------------------------------------------- */
 
-/* argocd-server makes the edits of people in Argo CD's UI. */
+/* argocd-server makes the edits of people in Argo CD's UI.
+ * See argo-cd common/common.go, ArgoCDSSAManager and CommandServer. */
 bool gitops_tracking_is_manager(enum gitops_tool tool, struct bytes name)
 {
     return text_is_alike(name, tools[tool].manager) ||
@@ -177,6 +185,8 @@ static const struct doc *find_entry(const struct gitops_release *release, const 
     return found;
 }
 
+/* See helm pkg/action/validate.go, checkOwnership(), which also requires the managed-by label;
+ * argo-cd docs/operator-manual/app-any-namespace.md, "Application names". */
 static bool is_labelled(const struct gitops_release *release, const struct doc *live)
 {
     struct object_key key = {
@@ -218,12 +228,15 @@ bool gitops_tracking_is_member(const struct gitops_release *release, const struc
                    !is_made_by_controller(live)));
 }
 
+/* See kustomize-controller internal/controller/kustomization_controller.go, ExclusionSelector. */
 static bool is_ignored_by_flux(const struct doc *object)
 {
     return has_option(object, FLUX "reconcile", "disabled") ||
            has_option(object, FLUX "ssa", "ignore");
 }
 
+/* See argo-cd docs/user-guide/sync-options.md, "No Prune Resources"; kustomize-controller
+ * docs/spec/v1/kustomizations.md, "Prune"; helm pkg/kube/client.go, update(). */
 const char *gitops_tracking_why_kept(const struct gitops_release *release, const struct doc *live)
 {
     if (release->tool != GITOPS_NONE && !release->prunes) {
@@ -265,6 +278,7 @@ static void keep_label(
     mark(tree, manifest, "labels", key, label_of(live, key));
 }
 
+/* See helm pkg/action/validate.go, setMetadataVisitor(). */
 static void mark_for_helm(const struct gitops_release *release, struct tree *tree,
     struct doc *manifest, const struct doc *live)
 {
@@ -275,7 +289,8 @@ static void mark_for_helm(const struct gitops_release *release, struct tree *tre
     keep_label(tree, manifest, live, "helm.toolkit.fluxcd.io/namespace");
 }
 
-/* Argo CD's tracking method is a setting, so only the live object shows which marks it adds. */
+/* Argo CD's tracking method is a setting, so only the live object shows which marks it adds.
+ * See argo-cd docs/user-guide/resource_tracking.md. */
 static void mark_for_argo_cd(const struct gitops_release *release, struct tree *tree,
     struct doc *manifest, const struct doc *live)
 {
@@ -309,12 +324,16 @@ struct gitops_action gitops_tracking_deploy(const struct gitops_release *release
         action.manager = bytes_of_string(tools[release->tool].manager);
     }
     if (release->tool == GITOPS_FLUX) {
+        /* See kustomize-controller docs/spec/v1/kustomizations.md, "Controlling the apply behavior
+         * of resources". */
         action.is_skipped = is_ignored_by_flux(manifest) || is_ignored_by_flux(live) ||
                             (live != NULL && has_option(manifest, FLUX "ssa", "ifnotpresent"));
         action.recreates |= has_option(manifest, FLUX "force", "enabled");
         mark(tree, manifest, "labels", FLUX "name", release->key.name);
         mark(tree, manifest, "labels", FLUX "namespace", release->key.namespace);
     } else if (release->tool == GITOPS_ARGO_CD) {
+        /* See argo-cd docs/user-guide/sync-options.md, "Force Sync" and "Replace Resource Instead
+         * Of Applying Changes". Argo CD also reads both options from the live object. */
         const struct bytes options = annotation_of(manifest, ARGO "sync-options");
 
         action.recreates |= text_contains(options, "Force=true");
@@ -324,7 +343,8 @@ struct gitops_action gitops_tracking_deploy(const struct gitops_release *release
         action.is_skipped = live != NULL && !text_contains(hook, "-upgrade");
     } else {
         action.is_foreign = live != NULL && !is_labelled(release, live);
-        /* Helm installs the files in crds/ without its annotations, and never upgrades them. */
+        /* Helm installs the files in crds/ without its annotations, and never upgrades them.
+         * See helm pkg/action/install.go, installCRDs(). */
         action.is_skipped =
             action.is_foreign && TEXT_IS(manifest, Object.kind, "CustomResourceDefinition");
         mark_for_helm(release, tree, manifest, live);

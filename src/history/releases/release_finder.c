@@ -286,6 +286,7 @@ static bool may_have_marks(const struct object *object)
            mentions(labels, "/instance") || mentions(labels, ".fluxcd.io/");
 }
 
+/* See helm pkg/release/v1/util/manifest_sorter.go; argo-cd docs/user-guide/sync-waves.md. */
 static const char *const helm_events[] = {"pre-install", "post-install", "pre-upgrade",
     "post-upgrade", "pre-rollback", "post-rollback", "pre-delete", "post-delete", "test",
     "test-success", NULL};
@@ -306,7 +307,8 @@ static bool has_event(struct bytes events, const char *const *known)
     return false;
 }
 
-/* Argo CD also runs Helm's hooks. */
+/* Argo CD also runs Helm's hooks.
+ * See argo-cd docs/user-guide/helm.md, "Helm Hooks". */
 static bool is_hook(enum gitops_tool tool, const struct doc *annotations)
 {
     return has_event(tree_text(annotations, "helm.sh/hook"), helm_events) ||
@@ -353,7 +355,8 @@ static void add_helm_claims(
         return;
     }
     add_claim(search, owner, role);
-    /* Flux keeps Helm's records beside the HelmRelease. */
+    /* By default, Flux keeps Helm's records beside the HelmRelease.
+     * See helm-controller docs/spec/v2/helmreleases.md, "Storage namespace". */
     if (storage.size > 0 && !bytes_are_equal(storage, owner.namespace)) {
         owner.namespace = storage;
         add_claim(search, owner, role);

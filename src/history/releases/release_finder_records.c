@@ -93,7 +93,8 @@ struct other_records {
     uint64_t highest;
 };
 
-/* A failed rollback may leave no record deployed, so a superseded one is the next best. */
+/* A failed rollback may leave no record deployed, so a superseded one is the next best.
+ * See helm pkg/action/rollback.go, which supersedes the current record when it fails. */
 static struct other_records find_others(
     const struct release_reader *reader, const struct release_helm_record *current)
 {
@@ -126,6 +127,7 @@ static struct other_records find_others(
     return (struct other_records){best.version, highest};
 }
 
+/* See helm pkg/action: install.go, upgrade.go, rollback.go and uninstall.go set these statuses. */
 static struct found_release *begin_helm(
     struct release_reader *reader, const struct object *object, const struct past_change *change)
 {
@@ -183,7 +185,9 @@ static void add_helm_start(struct release_reader *reader, const struct past_chan
     }
 }
 
-/* A deletion between releases ends an uninstall, or is the pruning before the next release. */
+/* A deletion between releases ends an uninstall, or is the pruning before the next release.
+ * See helm pkg/action/uninstall.go, purgeReleases(); pkg/storage/storage.go,
+ * removeLeastRecent(). */
 static void add_helm_deletion(
     struct release_reader *reader, struct found_release *last, const struct past_change *change)
 {
@@ -307,7 +311,8 @@ static void read_argo_cd_sync(
     release->is_repeat |= tree_is_true(&request, "dryRun");
 }
 
-/* Whoever sets `operation` only asks. The controller reports its progress in operationState. */
+/* Whoever sets `operation` only asks. The controller reports its progress in operationState.
+ * See argo-cd controller/appcontroller.go, processRequestedAppOperation(). */
 static enum release_result follow_argo_cd(
     struct release_reader *reader, struct found_release *found, const struct past_change *change)
 {
@@ -334,6 +339,7 @@ static enum release_result follow_argo_cd(
 
 /* -- Flux -------------------------------------------------------------------------------------- */
 
+/* See kustomize-controller docs/spec/v1/kustomizations.md, "Source reference". */
 static struct bytes find_flux_source(struct release_reader *reader, const struct object *record)
 {
     const struct doc source = release_peek(&reader->work, record, "spec", "sourceRef");
@@ -365,6 +371,7 @@ static void set_flux_version(
                        object_peek_int(reader->opening, "status", "observedGeneration");
 }
 
+/* See kustomize-controller docs/spec/v1/kustomizations.md, "Conditions". */
 static enum release_result follow_flux(
     struct release_reader *reader, struct found_release *found, const struct past_change *change)
 {
@@ -381,6 +388,8 @@ static enum release_result follow_flux(
 
 /* -- Syncs ------------------------------------------------------------------------------------- */
 
+/* argo-cd sets initiatedBy in server/application/application.go, and for an automated sync in
+ * controller/appcontroller.go, autoSync(). */
 static void begin_sync(
     struct release_reader *reader, struct object *record, const struct past_change *change)
 {

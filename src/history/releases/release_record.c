@@ -75,7 +75,9 @@ static bool take_prefix(struct bytes *text, struct bytes prefix)
     return true;
 }
 
-/* The name must agree with the labels, so that labelling an object does not make it a record. */
+/* The name must agree with the labels, so that labelling an object does not make it a record.
+ * See helm pkg/storage/storage.go, makeKey(); pkg/storage/driver/secrets.go for the labels; and
+ * pkg/release/common/status.go. */
 struct release_helm_record release_helm_record_of(const struct object *object)
 {
     struct object_key key = key_of(object);
@@ -176,6 +178,8 @@ struct doc release_flux_ready(struct tree *tree, const struct object *record)
     return doc_null();
 }
 
+/* See argo-cd controller/appcontroller.go, setOperationState(); kustomize-controller
+ * internal/controller/kustomization_controller.go, MarkUnknown(). */
 bool release_record_is_pending(
     struct tree *tree, enum gitops_tool tool, const struct object *record)
 {
@@ -215,6 +219,8 @@ static struct bytes last_part(struct bytes text)
     return text;
 }
 
+/* See kustomize-controller docs/spec/v1/kustomizations.md, "Last applied revision" and "Last
+ * attempted revision". */
 struct bytes release_flux_version(const struct object *record, const char *field)
 {
     return check_version(last_part(object_peek_text(record, "status", field)));
@@ -234,6 +240,8 @@ struct bytes release_argo_cd_version(const struct doc *sync, uint32_t i)
 
 /* -- Bookkeeping ------------------------------------------------------------------------------- */
 
+/* See argo-cd pkg/apis/application/v1alpha1/application_annotations.go; kustomize-controller
+ * docs/spec/v1/kustomizations.md, "Triggering a reconcile". */
 static struct doc user_annotations(struct tree *tree, const struct object *object)
 {
     static const char *const requests[] = {"argocd.argoproj.io/refresh",
@@ -315,6 +323,8 @@ static void read_helm_state(const struct view *view, const struct object_key_ran
     }
 }
 
+/* See argo-cd controller/state.go, persistRevisionHistory(), and docs/user-guide/auto_sync.md,
+ * "Automatic Self-Healing". */
 static void read_argo_cd_state(
     struct tree *tree, const struct object *record, struct release_state *state)
 {
@@ -333,6 +343,7 @@ static void read_argo_cd_state(
         (tree_at(automated, "enabled") == NULL || tree_is_true(automated, "enabled"));
 }
 
+/* See kustomize-controller docs/spec/v1/kustomizations.md, "Suspend". */
 static void read_flux_state(
     struct tree *tree, const struct object *record, struct release_state *state)
 {

@@ -3,6 +3,8 @@
 
 #include "agent/grpc/grpc_client.h"
 
+/* See kubernetes pkg/volume/csi/csi_client.go, isFinalError(); CSI spec, "NodeExpandVolume
+ * Errors". */
 enum csi_outcome csi_outcome_of(uint64_t status)
 {
     switch (status) {

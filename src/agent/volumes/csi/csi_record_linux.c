@@ -22,6 +22,7 @@ enum { WORK_MAX = 1 << 20 };
 
 /* -- One record -------------------------------------------------------------------------------- */
 
+/* See kubernetes pkg/volume/csi/csi_mounter.go, volDataKey. */
 static enum err write_vol_data(const char *directory, const struct csi_record *record,
     const struct csi_record_pod *pod, struct error *error)
 {

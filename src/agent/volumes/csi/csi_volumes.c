@@ -225,7 +225,9 @@ static void on_operation_done(struct env_job *job)
 
 /* -- Steps ------------------------------------------------------------------------------------- */
 
-/* Without a CSIDriver object, attachments are assumed only if the driver has registered. */
+/* Without a CSIDriver object, attachments are assumed only if the driver has registered.
+ * Kubernetes always assumes them then: kubernetes-csi/docs book/src/csi-driver-object.md,
+ * `attachRequired`. */
 static bool needs_attachment(const struct node_volume *volume)
 {
     const struct volumes_source *source = volume->owner->options.source;

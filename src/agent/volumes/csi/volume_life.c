@@ -89,6 +89,7 @@ static void finish_stage(const struct step *step)
     step->output->has_failed = true;
 }
 
+/* FAILED_PRECONDITION must not be retried: CSI spec, "NodeExpandVolume Errors". */
 static void finish_expand(const struct step *step)
 {
     struct volume_life *life = step->life;
@@ -135,6 +136,7 @@ static void finish(const struct step *step)
 
 /* -- The next action --------------------------------------------------------------------------- */
 
+/* See CSI spec, "RPC Interactions and Reference Counting". */
 static void tear_down(const struct step *step)
 {
     struct volume_life *life = step->life;
@@ -207,6 +209,7 @@ void volume_life_request_check(struct volume_life *life)
     life->is_check_due |= volume_life_is_ready(life);
 }
 
+/* Only one call for a volume may be in flight: CSI spec, "Concurrency". */
 void volume_life_step(
     struct volume_life *life, const struct volume_input *input, struct volume_output *out_output)
 {

@@ -59,6 +59,7 @@ const struct object *release_undo_rival(const struct view *view, const struct ob
                                : NULL;
 }
 
+/* See helm pkg/action/upgrade.go, errPending. */
 struct bytes release_undo_pending(struct tree *tree, const struct object *record)
 {
     if (!text_begins(release_helm_record_of(record).status, "pending-")) {

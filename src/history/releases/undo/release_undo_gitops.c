@@ -110,7 +110,8 @@ static const struct doc *last_of(const struct doc *list)
                                                            : NULL;
 }
 
-/* The name that the argocd command takes. */
+/* The name that the argocd command takes.
+ * See argo-cd docs/operator-manual/app-any-namespace.md, "Application names". */
 static struct bytes application_name(
     struct tree *tree, const struct release *release, const struct doc *status)
 {
@@ -224,7 +225,9 @@ static bool is_reference_to(const struct doc *sync, struct bytes name, struct by
     return false;
 }
 
-/* What the sync has read at this commit: its sources' directories, and value files outside them. */
+/* What the sync has read at this commit: its sources' directories, and value files outside them.
+ * See argo-cd util/io/path/resolved.go, ResolveValueFilePathOrUrl(), and
+ * docs/user-guide/multiple_sources.md, "Helm value files from external Git repository". */
 static struct paths find_paths(struct tree *tree, const struct doc *sync, struct bytes commit)
 {
     struct paths paths = {.words = bytes_of_string("")};
@@ -286,7 +289,8 @@ static void undo_automated(const struct release_undo_request *request, const str
         revision_of(bad, source), find_paths(tree, bad, revision_of(bad, source)), undo);
 }
 
-/* Argo CD allows this only without automated sync. It then prunes nothing. */
+/* Argo CD allows this only without automated sync. It then prunes nothing.
+ * See argo-cd server/application/application.go, Rollback(). */
 static void undo_manual(const struct release_undo_request *request, const struct doc *good,
     const struct doc *status, struct release_undo *undo)
 {
@@ -307,7 +311,8 @@ static void undo_manual(const struct release_undo_request *request, const struct
         undo->later > 0 ? "this also reverts the later syncs; " : "");
 }
 
-/* No sync starts while another still waits for a wave, a hook or a retry. */
+/* No sync starts while another still waits for a wave, a hook or a retry.
+ * See argo-cd util/argo/argo.go, SetAppOperation(). */
 static void stop_operation(struct tree *tree, struct bytes name, struct release_undo *undo)
 {
     const struct bytes stop =

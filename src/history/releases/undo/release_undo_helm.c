@@ -61,7 +61,8 @@ static enum err on_change(void *data, const struct past_change *change)
     return search->has_conflict || ++search->changes == CHANGES_MAX ? ERR_CANCELED : tree.err;
 }
 
-/* Helm 4 refuses to set a field that somebody has edited since, as in an attempt at a repair. */
+/* Helm 4 refuses to set a field that somebody has edited since, as in an attempt at a repair.
+ * See helm pkg/action/rollback.go, ForceConflicts. */
 static bool has_conflict(const struct release_undo_request *request, uint64_t after)
 {
     struct conflict_search search = {.request = request};
@@ -96,7 +97,8 @@ static bool has_record(const struct release_undo_request *request, struct bytes 
     return record != NULL;
 }
 
-/* Flux's helm-controller would upgrade the release again. */
+/* Flux's helm-controller would upgrade the release again.
+ * See helm-controller internal/reconcile/atomic_release.go, ReleaseStatusUnmanaged. */
 static bool has_controller(const struct release_undo_request *request)
 {
     const struct release_reader *reader = &request->reader;

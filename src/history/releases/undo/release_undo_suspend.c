@@ -48,6 +48,7 @@ bool release_undo_is_input(struct bytes path)
     return text_begins(path, "spec.");
 }
 
+/* See argo-cd docs/user-guide/auto_sync.md, on `automated.enabled`. */
 bool release_undo_is_automated(const struct doc *spec)
 {
     const struct doc *automated = tree_at(spec, "syncPolicy.automated");
@@ -73,6 +74,7 @@ struct bytes release_undo_manager(struct tree *tree, const struct object *object
     return release_undo_tracker(tree, object, bytes_of(NULL, 0));
 }
 
+/* For the field manager, see kustomize-controller docs/spec/v1/kustomizations.md, "Override". */
 struct bytes release_undo_patch(
     struct tree *tree, struct bytes key, const char *type, const struct doc *patch)
 {
@@ -91,7 +93,9 @@ struct bytes release_undo_patch(
         TEXT_OF(shell_quote(buffer_bytes(&json), tree->arena)));
 }
 
-/* An ApplicationSet cannot be suspended, but it can leave one Application's sync policy alone. */
+/* An ApplicationSet cannot be suspended, but it can leave one Application's sync policy alone.
+ * See argo-cd docs/operator-manual/applicationset/Controlling-Resource-Modification.md, "Allow
+ * temporarily toggling auto-sync". */
 static struct bytes exempt(
     struct tree *tree, struct bytes set, const struct doc *spec, struct bytes application)
 {
