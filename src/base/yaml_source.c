@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/yaml_source.h"
 
+#include "base/byte_order_mark.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "base/utf8.h"
 
-#define MARK "\xef\xbb\xbf"
 #define REREAD_SMALL ((size_t)64 << 10)
 
 /* Whether the text has too many %TAG lines. YAML also has non-ASCII line breaks. */
@@ -82,13 +82,17 @@ static enum err drop_inner_marks(struct yaml_source *source, struct error *error
     bool starts_document = false;
     enum err err = ERR_OK;
 
-    if (rest.size == 0 || memmem(rest.base, rest.size, "\n" MARK, 1 + strlen(MARK)) == NULL) {
+    if (rest.size == 0 ||
+        memmem(rest.base, rest.size, "\n" BYTE_ORDER_MARK, 1 + strlen(BYTE_ORDER_MARK)) == NULL) {
         return ERR_OK;
     }
     while (err == ERR_OK && rest.size > 0) {
         const uint8_t *end = memchr(rest.base, '\n', rest.size);
         size_t size = end == NULL ? rest.size : (size_t)(end - rest.base) + 1;
-        size_t skipped = text_begins(rest, starts_document ? MARK : MARK "---") ? strlen(MARK) : 0;
+        size_t skipped =
+            text_begins(rest, starts_document ? BYTE_ORDER_MARK : BYTE_ORDER_MARK "---")
+                ? strlen(BYTE_ORDER_MARK)
+                : 0;
         struct bytes line = bytes_of(rest.base + skipped, size - skipped);
 
         err = buffer_append(&kept, line.base, line.size);
@@ -110,8 +114,8 @@ enum err yaml_source_init(
     } else if (!utf8_is_valid(text)) {
         return error_set(
             error, ERR_MALFORMED, "byte %zu of the YAML is not UTF-8", utf8_valid_size(text));
-    } else if (text_begins(text, MARK)) {
-        source->text = bytes_of(text.base + 3, text.size - 3);
+    } else {
+        source->text = byte_order_mark_skip(text);
     }
     if (has_many_tag_lines(source->text)) {
         return error_set(error, ERR_TOO_BIG, "more than the %d allowed %%TAG lines of YAML",

@@ -419,8 +419,11 @@ enum err seal_keeper_create(struct env *env, const char *dir, struct replica *re
     keeper->machine = machine;
     seal_keys_init(&keeper->keys, &keeper->roots);
     err = init(keeper);
-    err = err == ERR_OK ? seal_file_load_and_update(env, dir, &keeper->roots, error)
-                        : error_set(error, err, "cannot start: %s", err_text(err));
+    if (err == ERR_OK) {
+        err = seal_file_load_and_update(env, dir, &keeper->roots, error);
+    } else {
+        error_set(error, err, "cannot start: %s", err_text(err));
+    }
     if (err != ERR_OK) {
         seal_keeper_destroy(&keeper);
         return err;

@@ -73,24 +73,21 @@ static void clear_request(struct renewal *renewal)
 
 /* -- CA rotation ------------------------------------------------------------------------------- */
 
-/* Whether the node's CA bundle and signing CA match the current phase of the rotation. */
-static bool is_current(const struct renewal *renewal)
+static bool trusts_several_cas(const struct renewal *renewal)
 {
-    const struct doc *next =
-        renewal->authorities == NULL ? NULL : reflector_get(renewal->authorities, NEXT);
-    struct bytes rest = buffer_bytes(&renewal->trusted), block, next_ca, text;
-    unsigned count = 0, position = 0;
+    struct bytes rest = buffer_bytes(&renewal->trusted), first, second;
 
-    if (next == NULL) {
-        /* A restore may have discarded the rotation that added a second CA. */
-        return renewal->is_confirmed || renewal->authorities == NULL ||
-               !reflector_is_synced(renewal->authorities) || !pki_next(&rest, &block) ||
-               !pki_next(&rest, &block);
-    }
-    if (renewal->is_outdated) {
-        return false;
-    }
-    text = GET_TEXT(next, Authority.certificate);
+    return pki_next(&rest, &first) && pki_next(&rest, &second);
+}
+
+/* Whether the node's CA bundle is what the phase of the rotation to `next` requires. */
+static bool matches_phase(const struct renewal *renewal, const struct doc *next)
+{
+    struct bytes text = GET_TEXT(next, Authority.certificate);
+    struct bytes rest = buffer_bytes(&renewal->trusted), block, next_ca;
+    unsigned count = 0;
+    unsigned position = 0; /* Of the next CA in the bundle, from 1; 0: it is missing. */
+
     if (!pki_next(&text, &next_ca)) {
         return true;
     }
@@ -105,6 +102,25 @@ static bool is_current(const struct renewal *renewal)
         return position == 1;
     }
     return position == 1 && count == 1;
+}
+
+/* Whether the node's CA bundle and signing CA match the current phase of the rotation. */
+static bool is_current(const struct renewal *renewal)
+{
+    const struct doc *next;
+
+    if (renewal->authorities == NULL) {
+        return true;
+    }
+    next = reflector_get(renewal->authorities, NEXT);
+    if (next != NULL) {
+        return !renewal->is_outdated && matches_phase(renewal, next);
+    }
+    if (renewal->is_confirmed || !reflector_is_synced(renewal->authorities)) {
+        return true;
+    }
+    /* A restore may have discarded the rotation that added a second CA. */
+    return !trusts_several_cas(renewal);
 }
 
 static void on_ca_changed(

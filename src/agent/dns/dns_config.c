@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 
+#include "base/byte_order_mark.h"
 #include "base/doc_yaml.h"
 #include "base/env_address.h"
 #include "base/text.h"
@@ -157,7 +158,6 @@ static enum err read_host_line(struct reader *reader, struct bytes line)
 
 static enum err read_hosts(struct reader *reader, struct bytes text)
 {
-    static const char mark[] = "\xef\xbb\xbf";
     struct bytes line;
 
     /* Each name takes at least two bytes of the text, which bounds the number of hosts. */
@@ -166,9 +166,7 @@ static enum err read_hosts(struct reader *reader, struct bytes text)
     if (reader->config.hosts == NULL) {
         return error_set(reader->error, ERR_NO_MEMORY, "out of memory");
     }
-    if (text_begins(text, mark)) {
-        text = bytes_of(text.base + strlen(mark), text.size - strlen(mark));
-    }
+    text = byte_order_mark_skip(text);
     while (text_next(&text, '\n', &line)) {
         TRY(read_host_line(reader, line));
     }

@@ -239,9 +239,11 @@ enum err bridge_repair_start(struct bridge *bridge, struct error *error)
     if (err == ERR_OK) {
         err = env_timer_create(bridge->env, on_tick, repair, &repair->tick);
     }
-    err = err == ERR_OK
-              ? host_watch_create(bridge->env, on_changed, repair, &repair->watch, error)
-              : error_set(error, err, "cannot create the network timers: %s", err_text(err));
+    if (err == ERR_OK) {
+        err = host_watch_create(bridge->env, on_changed, repair, &repair->watch, error);
+    } else {
+        error_set(error, err, "cannot create the network timers: %s", err_text(err));
+    }
     if (err != ERR_OK) {
         bridge_repair_stop(bridge);
         bridge_repair_destroy(bridge);

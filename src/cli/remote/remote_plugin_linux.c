@@ -189,9 +189,11 @@ enum err remote_plugin_start(struct remote_plugin *plugin, struct env *env, cons
     options.path = options.args[0];
     options.stdio[1] = ends[1];
     err = env_adopt(env, ends[0], &plugin->stream);
-    err = err == ERR_OK
-              ? env_process_spawn(env, &options, on_exited, plugin, &plugin->process, error)
-              : error_set(error, err, "%s", err_text(err));
+    if (err == ERR_OK) {
+        err = env_process_spawn(env, &options, on_exited, plugin, &plugin->process, error);
+    } else {
+        error_set(error, err, "%s", err_text(err));
+    }
     (void)close(ends[1]);
     TRY(err);
     env_stream_read_start(plugin->stream, on_read, plugin);

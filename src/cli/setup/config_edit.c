@@ -2,6 +2,7 @@
 #include "cli/setup/config_edit.h"
 
 #include "base/auto.h"
+#include "base/byte_order_mark.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
 #include "base/try.h"
@@ -40,9 +41,7 @@ enum err config_edit_set(struct buffer *text, const char *name, const char *valu
     bool is_dropped = false;
     struct buffer former;
 
-    if (text_begins(rest, "\xef\xbb\xbf")) {
-        rest = bytes_of(rest.base + 3, rest.size - 3);
-    }
+    rest = byte_order_mark_skip(rest);
     while (text_next(&rest, '\n', &line)) {
         is_dropped = is_setting(line, name) || (is_dropped && is_continuation(line));
         if (!is_dropped) {

@@ -654,13 +654,17 @@ static enum err resolve(struct release_finder *finder, const struct release_refe
                        : past_log_last(log, &point.index);
 
     if (reference->tool == GITOPS_NONE) {
-        err = err == ERR_OK ? read_apply(finder, point.index, reference->revision) : ERR_NOT_FOUND;
+        if (err != ERR_OK) {
+            return ERR_NOT_FOUND;
+        }
+        TRY(read_apply(finder, point.index, reference->revision));
         *out_release = finder->apply;
+        return ERR_OK;
+    }
+    /* The revision may be gone, and the release pending since then. */
+    if (err != ERR_OK && err != ERR_GONE) {
         return err;
     }
-    if (err != ERR_GONE) {
-        TRY(err);
-    } /* The release may have been pending since then. */
     if (owner.tool == GITOPS_ARGO_CD && owner.namespace.size == 0) {
         TRY(locate_application(finder, bytes_of(NULL, 0), &owner));
     }

@@ -109,8 +109,8 @@ static enum err find_start(struct loader *loader, uint64_t index)
             return ERR_OK;
         }
         err = past_find(&loader->log, &pending, &point);
-        if (err != ERR_GONE) {
-            TRY(err);
+        if (err != ERR_OK && err != ERR_GONE) {
+            return err;
         }
         index = point.index < loader->replay.index ? point.index : loader->replay.index;
     }

@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "base/byte_order_mark.h"
 #include "base/text.h"
 #include "base/try.h"
 
@@ -219,9 +220,7 @@ enum err s3_credentials_parse(struct bytes text, const char *profile,
     const char *section = profile != NULL ? profile : "default";
     bool is_in_section = strcmp(section, "default") == 0;
 
-    if (text_begins(text, "\xef\xbb\xbf")) {
-        text = bytes_of(text.base + 3, text.size - 3);
-    }
+    text = byte_order_mark_skip(text);
     for (unsigned number = 1; text_next(&text, '\n', &line); number++) {
         line.size -= line.size > 0 && line.base[line.size - 1] == '\r';
         line = text_trim(line);

@@ -18,8 +18,6 @@ static enum err find_cost(
 
     if (object != NULL) {
         TRY(object_doc_pack(object, admission->writing->source.arena, &body));
-    }
-    if (object != NULL) {
         (void)rbac_usage_read(
             bytes_of_string(admission->kind->plural), buffer_bytes(&body), &usage);
     }

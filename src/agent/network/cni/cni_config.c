@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/network/cni/cni_config.h"
 
+#include "base/byte_order_mark.h"
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/try.h"
@@ -19,9 +20,7 @@ enum err cni_config_read(
     struct doc file, network = doc_object(), plugins = doc_array();
     struct tree tree;
 
-    if (text_begins(text, "\xef\xbb\xbf")) {
-        text = bytes_of(text.base + 3, text.size - 3);
-    }
+    text = byte_order_mark_skip(text);
     TRY(doc_json_decode(text, arena, &file, error));
     tree_init(&tree, arena);
     if (HAS(&file, CNINetwork.plugins)) {

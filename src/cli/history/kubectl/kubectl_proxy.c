@@ -102,7 +102,11 @@ enum err kubectl_proxy_create(const struct kubectl_proxy_options *options,
         return err;
     }
     err = env_timer_create(options->env, on_poll_due, proxy, &proxy->timer);
-    err = err == ERR_OK ? spawn(proxy, error) : error_set(error, err, "%s", err_text(err));
+    if (err == ERR_OK) {
+        err = spawn(proxy, error);
+    } else {
+        error_set(error, err, "%s", err_text(err));
+    }
     if (err != ERR_OK) {
         kubectl_proxy_destroy(&proxy);
         return err;

@@ -25,14 +25,20 @@ static struct bytes describe_start(
 {
     const struct bytes initiator = GET_TEXT(release, Release.initiator);
     const struct bytes requester = GET_TEXT(release, Release.requester);
+    const struct bytes claimed = initiator.size > 0 ? initiator : user;
+    const bool is_unverified = requester.size > 0 && !bytes_are_equal(requester, claimed);
 
-    if (requester.size == 0 || bytes_are_equal(requester, initiator.size > 0 ? initiator : user)) {
-        return initiator.size > 0 && !bytes_are_equal(initiator, user)
-                   ? text_format(arena, "by %.*s", TEXT_OF(initiator))
-                   : bytes_of(NULL, 0);
+    if (is_unverified && initiator.size == 0) {
+        return text_format(arena, "automatically, according to %.*s", TEXT_OF(requester));
     }
-    return text_format(arena, "%s%.*s, according to %.*s",
-        initiator.size > 0 ? "by " : "automatically", TEXT_OF(initiator), TEXT_OF(requester));
+    if (is_unverified) {
+        return text_format(
+            arena, "by %.*s, according to %.*s", TEXT_OF(initiator), TEXT_OF(requester));
+    }
+    if (bytes_are_equal(claimed, user)) {
+        return bytes_of(NULL, 0);
+    }
+    return text_format(arena, "by %.*s", TEXT_OF(initiator));
 }
 
 void history_command_add_release(struct history_printer *writing, const struct doc *item)

@@ -158,17 +158,15 @@ static enum err find_partial(struct rollback_planner *planner, struct map *parti
     AUTO(map_deinit) struct map reverted = {0};
     struct object_map_cursor cursor;
     const struct object *object;
-    enum err err;
 
     init_map(&reverted, planner->source->now);
-    err = find_reverted(planner, &reverted);
+    TRY(find_reverted(planner, &reverted));
     object_map_seek(&cursor, now, bytes_of_string(""));
-    while (err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
-        err = examine(
-            planner, &reverted, object_map_get(then, object_key_encoded(object)), object, partial);
+    while ((object = object_map_next(&cursor)) != NULL) {
+        TRY(examine(
+            planner, &reverted, object_map_get(then, object_key_encoded(object)), object, partial));
     }
     object_map_seek(&cursor, then, bytes_of_string(""));
-    TRY(err);
     while ((object = object_map_next(&cursor)) != NULL) {
         if (object_map_get(now, object_key_encoded(object)) == NULL) {
             TRY(examine(planner, &reverted, object, NULL, partial));

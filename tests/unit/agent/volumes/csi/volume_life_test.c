@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volumes/csi/volume_life.h"
 
-#include <string.h>
-
 #include "unit/unit.h"
 
 static struct volume_life life;
@@ -49,46 +47,109 @@ static void reach(enum volume_phase phase)
     assert_int_equal(life.phase, phase);
 }
 
-/* The inputs are: no pod; a pod that has only been restored; a pod; a pod and no attachment; a
- * resize; and then success and failure of attaching, staging, expanding and unstaging. */
-static void apply(int number)
+enum stimulus {
+    NO_POD,
+    RESTORED_POD,
+    POD,
+    POD_WITHOUT_ATTACHMENT,
+    RESIZE,
+    ATTACH_DONE,
+    ATTACH_FAILED,
+    STAGE_DONE,
+    STAGE_FAILED,
+    EXPAND_DONE,
+    EXPAND_FAILED,
+    UNSTAGE_DONE,
+    UNSTAGE_FAILED,
+    STIMULI
+};
+
+static void apply(enum stimulus stimulus)
 {
-    if (number >= 5) {
-        (void)finish((enum volume_action)(VOLUME_DO_ATTACH + (number - 5) / 2),
-            number % 2 == 1 ? CSI_OUTCOME_DONE : CSI_OUTCOME_FAILED);
+    static const struct {
+        enum volume_action action;
+        enum csi_outcome outcome;
+    } results[STIMULI] = {
+        [ATTACH_DONE] = {VOLUME_DO_ATTACH, CSI_OUTCOME_DONE},
+        [ATTACH_FAILED] = {VOLUME_DO_ATTACH, CSI_OUTCOME_FAILED},
+        [STAGE_DONE] = {VOLUME_DO_STAGE, CSI_OUTCOME_DONE},
+        [STAGE_FAILED] = {VOLUME_DO_STAGE, CSI_OUTCOME_FAILED},
+        [EXPAND_DONE] = {VOLUME_DO_EXPAND, CSI_OUTCOME_DONE},
+        [EXPAND_FAILED] = {VOLUME_DO_EXPAND, CSI_OUTCOME_FAILED},
+        [UNSTAGE_DONE] = {VOLUME_DO_UNSTAGE, CSI_OUTCOME_DONE},
+        [UNSTAGE_FAILED] = {VOLUME_DO_UNSTAGE, CSI_OUTCOME_FAILED},
+    };
+
+    if (stimulus >= ATTACH_DONE) {
+        (void)finish(results[stimulus].action, results[stimulus].outcome);
         return;
     }
-    input.demand = (struct volume_demand){.is_used = number > 0,
-        .is_requested = number > 1,
-        .needs_attachment = number != 3,
-        .resize_bytes = number == 4 ? 2 : 0};
+    input.demand = (struct volume_demand){.is_used = stimulus != NO_POD,
+        .is_requested = stimulus >= POD,
+        .needs_attachment = stimulus != POD_WITHOUT_ATTACHMENT,
+        .resize_bytes = stimulus == RESIZE ? 2 : 0};
     (void)tick(0);
 }
 
-/* Each entry is the next phase (Detached, Restored, Attaching, staGing, Staged, Expanding,
- * Unstaging) and the action (attach, stage, expand, unstage, detach). */
+struct transition {
+    enum volume_phase phase;
+    enum stimulus stimulus;
+    enum volume_phase next;
+    enum volume_action action;
+};
+
+/* Any other pair keeps the phase, and starts nothing. */
+static const struct transition transitions[] = {
+    {VOLUME_DETACHED, NO_POD, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_DETACHED, POD, VOLUME_ATTACHING, VOLUME_DO_ATTACH},
+    {VOLUME_DETACHED, POD_WITHOUT_ATTACHMENT, VOLUME_STAGING, VOLUME_DO_STAGE},
+    {VOLUME_DETACHED, RESIZE, VOLUME_ATTACHING, VOLUME_DO_ATTACH},
+    {VOLUME_DETACHED, ATTACH_DONE, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_DETACHED, ATTACH_FAILED, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_DETACHED, STAGE_DONE, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_DETACHED, STAGE_FAILED, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_DETACHED, EXPAND_DONE, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_DETACHED, EXPAND_FAILED, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_DETACHED, UNSTAGE_DONE, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_DETACHED, UNSTAGE_FAILED, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_RESTORED, NO_POD, VOLUME_UNSTAGING, VOLUME_DO_UNSTAGE},
+    {VOLUME_RESTORED, POD, VOLUME_ATTACHING, VOLUME_DO_ATTACH},
+    {VOLUME_RESTORED, POD_WITHOUT_ATTACHMENT, VOLUME_STAGING, VOLUME_DO_STAGE},
+    {VOLUME_RESTORED, RESIZE, VOLUME_ATTACHING, VOLUME_DO_ATTACH},
+    {VOLUME_ATTACHING, NO_POD, VOLUME_DETACHED, VOLUME_DO_DETACH},
+    {VOLUME_ATTACHING, POD_WITHOUT_ATTACHMENT, VOLUME_STAGING, VOLUME_DO_STAGE},
+    {VOLUME_ATTACHING, ATTACH_DONE, VOLUME_STAGING, VOLUME_DO_STAGE},
+    {VOLUME_STAGING, STAGE_DONE, VOLUME_STAGED, VOLUME_DO_NOTHING},
+    {VOLUME_STAGED, NO_POD, VOLUME_UNSTAGING, VOLUME_DO_UNSTAGE},
+    {VOLUME_STAGED, RESIZE, VOLUME_EXPANDING, VOLUME_DO_EXPAND},
+    {VOLUME_EXPANDING, EXPAND_DONE, VOLUME_STAGED, VOLUME_DO_NOTHING},
+    {VOLUME_EXPANDING, EXPAND_FAILED, VOLUME_STAGED, VOLUME_DO_NOTHING},
+    {VOLUME_UNSTAGING, UNSTAGE_DONE, VOLUME_DETACHED, VOLUME_DO_DETACH},
+};
+
+static struct transition expected_of(enum volume_phase phase, enum stimulus stimulus)
+{
+    for (size_t i = 0; i < sizeof transitions / sizeof *transitions; i++) {
+        if (transitions[i].phase == phase && transitions[i].stimulus == stimulus) {
+            return transitions[i];
+        }
+    }
+    return (struct transition){phase, stimulus, phase, VOLUME_DO_NOTHING};
+}
+
 TEST(every_pair_of_phase_and_input)
 {
-    static const char *const expected[VOLUME_PHASES] = {
-        [VOLUME_DETACHED] = "Dd D- Aa Gs Aa Dd Dd Dd Dd Dd Dd Dd Dd ",
-        [VOLUME_RESTORED] = "Uu R- Aa Gs Aa R- R- R- R- R- R- R- R- ",
-        [VOLUME_ATTACHING] = "Dd A- A- Gs A- Gs A- A- A- A- A- A- A- ",
-        [VOLUME_STAGING] = "G- G- G- G- G- G- G- S- G- G- G- G- G- ",
-        [VOLUME_STAGED] = "Uu S- S- S- Ee S- S- S- S- S- S- S- S- ",
-        [VOLUME_EXPANDING] = "E- E- E- E- E- E- E- E- E- S- S- E- E- ",
-        [VOLUME_UNSTAGING] = "U- U- U- U- U- U- U- U- U- U- U- Dd U- ",
-    };
-
     for (enum volume_phase phase = 0; phase < VOLUME_PHASES; phase++) {
-        char found[64] = "";
+        for (enum stimulus stimulus = 0; stimulus < STIMULI; stimulus++) {
+            const struct transition expected = expected_of(phase, stimulus);
 
-        for (int number = 0; number < 13; number++) {
             reach(phase);
-            apply(number);
-            memcpy(found + strlen(found),
-                (char[]){"DRAGSEU"[life.phase], "-aseud"[output.action], ' '}, 3);
+            apply(stimulus);
+            if (life.phase != expected.next || output.action != expected.action) {
+                fail_msg("phase %d and stimulus %d lead to phase %d and action %d", phase, stimulus,
+                    life.phase, output.action);
+            }
         }
-        assert_string_equal(found, expected[phase]);
     }
 }
 
