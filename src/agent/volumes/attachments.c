@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 
@@ -53,7 +54,7 @@ static void drop_use(struct use *use)
     free(use);
 }
 
-/* Find or add the entry. Returns NULL if out of memory. */
+/* Find or add the entry. */
 static struct use *get_use(struct attachments *self, const char *volume, const char *pod_uid)
 {
     struct use *use;
@@ -65,28 +66,23 @@ static struct use *get_use(struct attachments *self, const char *volume, const c
         }
     }
     use = calloc(1, sizeof *use);
-    if (use == NULL) {
-        return NULL;
-    }
+    CHECK(use != NULL);
     list_push_back(&self->uses, &use->link);
     use->volume = strdup(volume);
     use->pod_uid = strdup(pod_uid);
-    if (use->volume == NULL || use->pod_uid == NULL) {
-        drop_use(use);
-        return NULL;
-    }
+    CHECK(use->volume != NULL);
+    CHECK(use->pod_uid != NULL);
     return use;
 }
 
-static bool add_use(struct attachments *self, const char *volume, const char *pod_uid)
+static void add_use(struct attachments *self, const char *volume, const char *pod_uid)
 {
     struct use *use = get_use(self, volume, pod_uid);
 
-    if (use != NULL && !use->needs_attachment) {
+    if (!use->needs_attachment) {
         use->needs_attachment = true;
         self->options.on_changed(self->options.data);
     }
-    return use != NULL;
 }
 
 void attachments_restore(void *attachments, const char *pod_uid, const char *volume)
@@ -275,7 +271,6 @@ void attachments_fetch(void *attachments, const struct volumes_ask *ask,
 {
     struct attachments *self = attachments;
     const struct volumes_source *source = self->options.source;
-    struct error error;
     struct wait *wait;
 
     if (ask->kind != VOLUMES_ATTACHMENT) {
@@ -283,25 +278,17 @@ void attachments_fetch(void *attachments, const struct volumes_ask *ask,
         return;
     }
     wait = calloc(1, sizeof *wait);
-    if (wait != NULL) {
-        *wait = (struct wait){.owner = self,
-            .name = strdup(ask->name),
-            .volume = strdup(ask->volume),
-            .end_ms = env_now_ms(self->options.env) + ATTACHMENTS_WAIT_MS,
-            .on_answered = on_answered,
-            .data = answer_data};
-        list_push_back(&self->waits, &wait->link);
-    }
-    if (wait == NULL || wait->name == NULL || wait->volume == NULL ||
-        !add_use(self, ask->volume, ask->pod_uid)) {
-        error_set(&error, ERR_NO_MEMORY, "out of memory");
-        if (wait == NULL) {
-            on_answered(answer_data, &error, NULL);
-        } else {
-            end_wait(wait, &error, NULL);
-        }
-        return;
-    }
+    CHECK(wait != NULL);
+    *wait = (struct wait){.owner = self,
+        .name = strdup(ask->name),
+        .volume = strdup(ask->volume),
+        .end_ms = env_now_ms(self->options.env) + ATTACHMENTS_WAIT_MS,
+        .on_answered = on_answered,
+        .data = answer_data};
+    CHECK(wait->name != NULL);
+    CHECK(wait->volume != NULL);
+    list_push_back(&self->waits, &wait->link);
+    add_use(self, ask->volume, ask->pod_uid);
     env_timer_start(self->timer, 0, 0);
 }
 
@@ -313,9 +300,7 @@ enum err attachments_create(
     struct attachments *self = calloc(1, sizeof *self);
     enum err err;
 
-    if (self == NULL) {
-        return ERR_NO_MEMORY;
-    }
+    CHECK(self != NULL);
     self->options = *options;
     self->known = doc_null();
     list_init(&self->uses);

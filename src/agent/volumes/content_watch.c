@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/map.h"
 #include "base/text.h"
 #include "schema/field/field.h"
@@ -62,12 +63,11 @@ static struct content *add_content(struct content_watch *watch, const char *key)
 {
     struct content *content = calloc(1, sizeof *content);
 
-    if (content != NULL) {
-        snprintf(content->key, sizeof content->key, "%s", key);
-        if (map_set(&watch->contents, bytes_of_string(content->key), content) != ERR_OK) {
-            free(content);
-            return NULL;
-        }
+    CHECK(content != NULL);
+    snprintf(content->key, sizeof content->key, "%s", key);
+    if (map_set(&watch->contents, bytes_of_string(content->key), content) != ERR_OK) {
+        free(content);
+        return NULL;
     }
     return content;
 }
@@ -219,9 +219,7 @@ enum err content_watch_create(struct env *env, struct api_client *client,
     uint8_t seed[SIPHASH_KEY_SIZE];
     enum err err;
 
-    if (watch == NULL) {
-        return ERR_NO_MEMORY;
-    }
+    CHECK(watch != NULL);
     *watch = (struct content_watch){
         .env = env, .client = client, .on_changed = on_changed, .data = data};
     env_random(env, seed, sizeof seed);

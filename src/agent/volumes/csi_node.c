@@ -7,6 +7,7 @@
 
 #include "agent/volumes/csi_node_doc.h"
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "base/try.h"
@@ -317,7 +318,7 @@ void csi_node_patch_claim(void *csi_node, const struct doc *claim, const struct 
 
 static enum err start(struct csi_node *self, const struct csi_node_options *options)
 {
-    TRY(csi_registry_create(options->folder, &self->stop, &self->registry));
+    self->registry = csi_registry_create(options->folder, &self->stop);
     TRY(env_worker_create(options->env, "drivers", &self->worker));
     return env_timer_create(options->env, on_time, self, &self->timer);
 }
@@ -325,8 +326,10 @@ static enum err start(struct csi_node *self, const struct csi_node_options *opti
 enum err csi_node_create(const struct csi_node_options *options, struct csi_node **out_csi_node)
 {
     struct csi_node *self = calloc(1, sizeof *self);
-    enum err err = self == NULL ? ERR_NO_MEMORY : grpc_stop_init(&self->stop);
+    enum err err;
 
+    CHECK(self != NULL);
+    err = grpc_stop_init(&self->stop);
     if (err != ERR_OK) {
         free(self);
         return err;

@@ -13,6 +13,7 @@
 #include "agent/volumes/csi_call_linux.h"
 #include "base/auto.h"
 #include "base/backoff.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "base/try.h"
@@ -286,12 +287,11 @@ static bool track_socket(struct csi_registry *registry, const char *file, const 
                 registry->directory, CSI_REGISTRY_MAX, file);
         }
         registry->has_warned = registry->count == CSI_REGISTRY_MAX;
-        plugin = registry->count == CSI_REGISTRY_MAX || strlen(file) >= FILE_MAX
-                     ? NULL
-                     : calloc(1, sizeof *plugin);
-        if (plugin == NULL) {
+        if (registry->count == CSI_REGISTRY_MAX || strlen(file) >= FILE_MAX) {
             return false;
         }
+        plugin = calloc(1, sizeof *plugin);
+        CHECK(plugin != NULL);
         registry->plugins[registry->count++] = plugin;
     } else if (plugin->inode != info->st_ino ||
                plugin->change_time.tv_sec != info->st_ctim.tv_sec ||
@@ -470,18 +470,14 @@ size_t csi_registry_list_dra(
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
-enum err csi_registry_create(
-    const char *directory, const struct grpc_stop *stop, struct csi_registry **out_registry)
+struct csi_registry *csi_registry_create(const char *directory, const struct grpc_stop *stop)
 {
     struct csi_registry *registry = calloc(1, sizeof *registry);
 
-    if (registry == NULL) {
-        return ERR_NO_MEMORY;
-    }
+    CHECK(registry != NULL);
     registry->directory = directory;
     registry->stop = stop;
-    *out_registry = registry;
-    return ERR_OK;
+    return registry;
 }
 
 void csi_registry_destroy(struct csi_registry **pointer)

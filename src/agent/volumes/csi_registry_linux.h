@@ -35,9 +35,8 @@ struct csi_driver {
 
 struct csi_registry;
 
-/* The path and `stop` must outlive the registry. Fails with ERR_NO_MEMORY. */
-MUST_USE enum err csi_registry_create(
-    const char *directory, const struct grpc_stop *stop, struct csi_registry **out_registry);
+/* The path and `stop` must outlive the registry. */
+struct csi_registry *csi_registry_create(const char *directory, const struct grpc_stop *stop);
 
 /* Frees `*registry` and sets it to NULL. It may already be NULL. */
 void csi_registry_destroy(struct csi_registry **registry);

@@ -7,6 +7,7 @@
 
 #include "agent/volumes/volume_disk_linux.h"
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "schema/field/field.h"
@@ -217,9 +218,7 @@ enum err reclaim_create(
     struct reclaim *reclaim = calloc(1, sizeof *reclaim);
     enum err err;
 
-    if (reclaim == NULL) {
-        return ERR_NO_MEMORY;
-    }
+    CHECK(reclaim != NULL);
     reclaim->env = env;
     reclaim->client = client;
     arena_init(&reclaim->arena, NAMES_SIZE_MAX);

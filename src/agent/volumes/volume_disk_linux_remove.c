@@ -379,9 +379,7 @@ static enum err empty(const char *path, unsigned *moved, struct error *error)
     struct descent *descent = calloc(1, sizeof *descent);
     int code = 0;
 
-    if (descent == NULL) {
-        return error_set(error, ERR_NO_MEMORY, "cannot remove %.300s: out of memory", path);
-    }
+    CHECK(descent != NULL);
     descent->moved = moved;
     if (enter(descent, AT_FDCWD, path) != ERR_OK) {
         code = errno;

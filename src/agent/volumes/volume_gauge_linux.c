@@ -13,6 +13,7 @@
 
 #include "agent/host/disk_use_linux.h"
 #include "agent/runtime/command_linux.h"
+#include "base/check.h"
 #include "base/text.h"
 
 enum { LINE_MAX_SIZE = 8192, ANSWER_MAX = 256 };
@@ -215,11 +216,10 @@ void volume_gauge_read(const char *data_dir, struct volumes_gauge *gauges, size_
     char dir[VOLUMES_PATH_MAX];
     char path[VOLUMES_PATH_MAX];
 
+    CHECK(kinds != NULL);
     (void)snprintf(dir, sizeof dir, "%s/volumes", data_dir);
-    if (kinds != NULL) {
-        read_mounts(dir, gauges, count, kinds);
-    }
-    for (size_t i = 0; kinds != NULL && i < count && !is_stopped(stop); i++) {
+    read_mounts(dir, gauges, count, kinds);
+    for (size_t i = 0; i < count && !is_stopped(stop); i++) {
         struct volumes_gauge *gauge = &gauges[i];
         bool is_machine = gauge->pod_uid[0] == '\0';
         int size = is_machine

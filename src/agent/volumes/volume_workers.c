@@ -100,8 +100,10 @@ static void on_job_done(struct env_job *job)
 enum err volume_workers_create(struct env *env, struct volume_workers **out_workers)
 {
     struct volume_workers *self = calloc(1, sizeof *self);
-    enum err err = self == NULL ? ERR_NO_MEMORY : env_worker_create(env, "volume", &self->idle[0]);
+    enum err err;
 
+    CHECK(self != NULL);
+    err = env_worker_create(env, "volume", &self->idle[0]);
     if (err != ERR_OK) {
         free(self);
         return err;

@@ -403,8 +403,10 @@ enum err volumes_host_create(
     struct env *env, const char *data_dir, struct volumes **out_volumes, struct error *error)
 {
     struct volumes_host *host = calloc(1, sizeof *host);
-    enum err err = host == NULL ? ERR_NO_MEMORY : grpc_stop_init(&host->stop);
+    enum err err;
 
+    CHECK(host != NULL);
+    err = grpc_stop_init(&host->stop);
     if (err != ERR_OK) {
         free(host);
         return error_set(error, err, "cannot start the volume manager: %s", err_text(err));

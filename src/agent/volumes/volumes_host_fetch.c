@@ -100,17 +100,16 @@ static void keep_token(struct volumes_host *host, const struct volumes_ask *ask,
         destroy_token(token);
     }
     token = calloc(1, sizeof *token);
-    if (token == NULL) {
-        return; /* It is fetched again next time. */
-    }
+    CHECK(token != NULL);
     list_push_back(&host->tokens, &token->link);
     memcpy(token->pod_uid, ask->pod_uid, strlen(ask->pod_uid) + 1);
     token->audience = strdup(ask->audience);
+    CHECK(token->audience != NULL);
     token->expiration_seconds = ask->expiration_seconds;
     token->refresh_at_ms = refresh_at_ms;
     token->incarnation = incarnation_of(host);
     arena_init(&token->arena, 1u << 20);
-    if (token->audience == NULL || doc_copy(answer, &token->arena, &token->answer) != ERR_OK) {
+    if (doc_copy(answer, &token->arena, &token->answer) != ERR_OK) {
         destroy_token(token);
     }
 }

@@ -8,6 +8,7 @@
 
 #include "agent/event_recorder.h"
 #include "agent/volumes/claim_resize.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 
@@ -55,9 +56,7 @@ static void keep_one(struct volumes_call *call, const struct volume_plan *plan)
         return;
     }
     driven = calloc(1, sizeof *driven);
-    if (driven == NULL) {
-        return; /* The volume stays mounted, but is not refreshed. */
-    }
+    CHECK(driven != NULL);
     memcpy(driven->pod_uid, call->pod_uid, strlen(call->pod_uid) + 1);
     memcpy(driven->name, plan->name, strlen(plan->name) + 1); /* At most 63 bytes. */
     driven->is_local = csi == NULL;

@@ -26,7 +26,7 @@ static int set_up(void **cmocka_state)
     (void)snprintf(folder, sizeof folder, "%s/registry", dir);
     (void)snprintf(told, sizeof told, "%s/registered", dir);
     (void)snprintf(path, sizeof path, "%s/paper-reg.sock", folder);
-    assert_int_equal(csi_registry_create(folder, NULL, &registry), ERR_OK);
+    registry = csi_registry_create(folder, NULL);
     return 0;
 }
 
