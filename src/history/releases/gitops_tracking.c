@@ -69,6 +69,7 @@ const struct gitops_source *gitops_tracking_find(const struct doc *labels,
 bool gitops_tracking_owner(enum gitops_tool tool, const struct doc *labels,
     const struct doc *annotations, bool is_by_argo_cd, struct object_key *out_key)
 {
+    CHECK(tool == GITOPS_ARGO_CD || tool == GITOPS_FLUX);
     return read_marks(&sources[tool == GITOPS_FLUX ? KUSTOMIZATION : APPLICATION], labels,
         annotations, is_by_argo_cd, out_key);
 }

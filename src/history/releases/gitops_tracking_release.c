@@ -2,6 +2,7 @@
 /* The rules by which Helm, Argo CD and Flux track, apply and prune the objects of a release. */
 #include "history/releases/gitops_tracking.h"
 
+#include "base/check.h"
 #include "base/text.h"
 #include "base/text_match.h"
 #include "schema/field/field.h"
@@ -41,6 +42,7 @@ static bool has_option(const struct doc *object, const char *key, const char *va
 
 const char *gitops_tracking_word(enum gitops_tool tool)
 {
+    CHECK(tool != GITOPS_NONE);
     return tools[tool].word;
 }
 
@@ -87,6 +89,7 @@ const char *gitops_tracking_configure(struct gitops_release *release, const stru
                                        ? tree_text(spec, "targetNamespace")
                                        : tree_text(tree_at(spec, "destination"), "namespace");
 
+    CHECK(release->tool == GITOPS_ARGO_CD || release->tool == GITOPS_FLUX);
     release->destination = namespace.size > 0 ? namespace : release->destination;
     if (release->tool == GITOPS_FLUX) {
         release->prunes = tree_is_true(spec, "prune");
@@ -161,6 +164,7 @@ bool gitops_tracking_is_transient(enum gitops_tool tool, const struct doc *manif
  * See argo-cd common/common.go, ArgoCDSSAManager and CommandServer. */
 bool gitops_tracking_is_manager(enum gitops_tool tool, struct bytes name)
 {
+    CHECK(tool != GITOPS_NONE);
     return text_is_alike(name, tools[tool].manager) ||
            (text_contains(name, tools[tool].manager_part) && !text_is(name, "argocd-server"));
 }
@@ -320,6 +324,7 @@ struct gitops_action gitops_tracking_deploy(const struct gitops_release *release
                           !TEXT_IS(entry, ManagedFieldsEntry.operation, "Apply"),
         .recreates = release->recreates || hook.size > 0};
 
+    CHECK(manifest->type == DOC_OBJECT);
     if (action.manager.size == 0) {
         action.manager = bytes_of_string(tools[release->tool].manager);
     }

@@ -2,6 +2,7 @@
 #include "history/releases/release_finder_impl.h"
 
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "base/text_match.h"
 #include "base/try.h"
@@ -36,6 +37,7 @@ void release_finder_deinit(struct release_finder *finder)
 
 static void prepare(struct release_finder *finder)
 {
+    CHECK(finder->query != NULL);
     if (finder->positions.type == DOC_NULL) {
         arena_init(&finder->arena, RELEASE_FINDER_ARENA_MAX);
         arena_init(&finder->scratch, RELEASE_FINDER_ARENA_MAX);
@@ -582,7 +584,9 @@ static enum err find_membership(struct release_finder *finder, const struct past
 enum err release_finder_of_change(
     struct release_finder *finder, const struct past_change *change, struct release_membership *out)
 {
-    return find_membership(finder, change, NULL, out);
+    TRY(find_membership(finder, change, NULL, out));
+    CHECK((out->release == NULL) == (out->role == RELEASE_OUTSIDE));
+    return ERR_OK;
 }
 
 /* -- References -------------------------------------------------------------------------------- */
@@ -706,6 +710,7 @@ enum err release_finder_resolve(struct release_finder *finder,
             TEXT_OF(reference->namespace), records[reference->tool]);
     }
     TRY(err);
+    CHECK(release->tool == reference->tool);
     *out_release = release;
     return ERR_OK;
 }

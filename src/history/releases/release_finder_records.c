@@ -9,6 +9,7 @@
  */
 #include "history/releases/release_finder_impl.h"
 
+#include "base/check.h"
 #include "base/text.h"
 #include "history/releases/commit_link.h"
 #include "state/object_peek.h"
@@ -49,6 +50,9 @@ static struct found_release *begin(struct release_reader *reader, const struct o
 static void end(struct release_reader *reader, struct found_release *found,
     const struct past_change *change, enum release_result result)
 {
+    CHECK(found->release.result == RELEASE_PENDING);
+    CHECK(result != RELEASE_PENDING);
+    CHECK(reader->pending > 0);
     found->release.result = result;
     found->release.last = found->records_last = change->revision;
     found->release.last_ms = change->header->time_ms;

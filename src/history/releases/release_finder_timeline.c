@@ -8,6 +8,7 @@
 #include "history/releases/release_finder_impl.h"
 
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "history/replay/partial_replay.h"
@@ -215,6 +216,7 @@ enum err release_span_find(struct release_finder *finder, const struct release_o
     struct timeline *timeline = NULL;
     struct release_span *span;
 
+    CHECK(owner->tool != GITOPS_NONE);
     TRY(find_timeline(finder, owner, &timeline));
     for (span = timeline->spans; span != NULL; span = span->next) {
         if (index > span->after && index <= span->last) {

@@ -3,6 +3,7 @@
 #include "history/releases/release_impl.h"
 
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/text_match.h"
@@ -365,6 +366,7 @@ enum err release_read_state(const struct view *view, enum gitops_tool tool, stru
     struct tree tree = {.arena = arena};
     struct object_key_range ranges[2];
 
+    CHECK(tool != GITOPS_NONE);
     if (tool == GITOPS_HELM && name.size > 0 &&
         release_helm_ranges(namespace, name, ranges) == ERR_OK) {
         for (size_t i = 0; i < 2 && !state.exists; i++) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "state/delta.h"
@@ -117,6 +118,7 @@ enum err quota_charge_between(
     struct pack_writer writer;
     uint32_t count;
 
+    CHECK(bytes_are_equal(object_key_encoded(before), object_key_encoded(after)));
     if (!is_same_field(before, after, "metadata", NULL) ||
         !is_same_field(before, after, "spec", NULL) ||
         !is_same_field(before, after, "status", "hard")) {
@@ -181,8 +183,11 @@ bool quota_charge_find(struct bytes amounts, struct bytes resource, struct quant
 
 struct bytes quota_charge_precondition(const struct operation *charge)
 {
-    const uint8_t *start = charge->uid + OBJECT_UID_SIZE;
+    const uint8_t *start;
 
+    CHECK(charge->uid != NULL);
+    start = charge->uid + OBJECT_UID_SIZE;
+    CHECK(charge->payload.base > start);
     return bytes_of(start, (size_t)(charge->payload.base - start));
 }
 

@@ -58,6 +58,8 @@ struct judgment {
 
 static void destroy_account(struct quota_ledger *ledger, struct account *account)
 {
+    CHECK(account->charges == 0);
+    CHECK(account->writes == 0);
     (void)map_remove(&ledger->accounts, bytes_of(account->key, account->key_size));
     while (account->lines != NULL) {
         struct line *line = account->lines;
@@ -159,10 +161,12 @@ static void count(const struct quota_reservation *reservation, int sign)
     struct bytes resource;
 
     if (reservation->payload_size == 0) {
+        CHECK(sign > 0 || account->writes > 0);
         account->writes += (uint32_t)sign;
         account->base_revision = 0;
         return;
     }
+    CHECK(sign > 0 || account->charges > 0);
     account->charges += (uint32_t)sign;
     quota_charge_reader_init(&reader, bytes_of(reservation->payload, reservation->payload_size));
     while (quota_charge_reader_next(&reader, &resource, &amount)) {
@@ -342,10 +346,12 @@ static enum err replace_precondition(
     const uint8_t packed = verdict == VERDICT_REMOVE ? PACKED_NIL : QUOTA_LEDGER_FAILING_REVISION;
     struct bytes old = quota_charge_precondition(charge);
     size_t size = (size_t)(old.base - rest->base);
-    enum err err = buffer_append(out, rest->base, size);
 
+    CHECK(out != NULL);
+    CHECK(old.base >= rest->base);
+    CHECK(size + old.size <= rest->size);
+    TRY(buffer_append(out, rest->base, size));
     *rest = bytes_of(old.base + old.size, rest->size - size - old.size);
-    TRY(err);
     return buffer_append(out, &packed, sizeof packed);
 }
 
@@ -372,6 +378,7 @@ enum err quota_ledger_admit(struct quota_ledger *ledger, const struct state *sta
     struct command_reader reader;
     struct operation operation;
 
+    CHECK(command->term > 0);
     CHECK(command->applied < command->index);
     if (command->term != ledger->term) {
         quota_ledger_skip(ledger, command->term, command->index - 1);

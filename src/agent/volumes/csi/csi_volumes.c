@@ -213,6 +213,7 @@ static void on_operation_done(struct env_job *job)
     struct csi_operation *operation = LIST_ITEM(job, struct csi_operation, job);
     struct node_volume *volume = operation->volume;
 
+    CHECK(volume->life.running == operation->action);
     if (operation->action == VOLUME_DO_STAGE) {
         volume->error = operation->error;
     }
@@ -276,6 +277,9 @@ static void step(struct node_volume *volume, enum volume_action finished, enum c
     }
     input.demand = demand_of(volume);
     volume_life_step(&volume->life, &input, &output);
+    CHECK(output.action != VOLUME_DO_UNSTAGE || list_is_empty(&volume->uses));
+    CHECK(output.action != VOLUME_DO_DETACH || volume->life.staging == VOLUME_NOT_STAGED);
+    CHECK(output.wake_at_ms == 0 || output.wake_at_ms > input.now_ms);
     if (volume->life.running != VOLUME_DO_ATTACH) {
         abandon_fetch(volume);
     }
@@ -318,6 +322,9 @@ struct csi_volumes *csi_volumes_create(const struct csi_volumes_options *options
     struct csi_volumes *self = calloc(1, sizeof *self);
 
     CHECK(self != NULL);
+    CHECK(options->source != NULL);
+    CHECK(options->workers != NULL);
+    CHECK(options->root != NULL);
     self->options = *options;
     list_init(&self->volumes);
     list_init(&self->fetches);
@@ -471,6 +478,8 @@ enum err csi_use_await_staging(struct csi_use *use, struct csi_wait *wait, struc
     struct node_volume *volume = use->volume;
     uint64_t now_ms = env_now_ms(volume->owner->options.env);
 
+    CHECK(!csi_use_is_ready(use));
+    CHECK(wait->on_ended != NULL);
     if (volume->error.code != ERR_OK && volume->life.running == VOLUME_DO_NOTHING &&
         volume->life.retry.not_before_ms > now_ms + BACKOFF_WAIT_MAX_MS) {
         *error = volume->error;
@@ -484,6 +493,7 @@ bool csi_use_await_expansion(struct csi_use *use, struct csi_wait *wait)
 {
     struct node_volume *volume = use->volume;
 
+    CHECK(wait->on_ended != NULL);
     if (volume->life.phase != VOLUME_EXPANDING || volume->life.resize_retry.failures > 0) {
         return false;
     }

@@ -215,6 +215,8 @@ void csi_operation_start(
     struct csi_operation *operation = calloc(1, sizeof *operation);
 
     CHECK(operation != NULL);
+    CHECK(action == VOLUME_DO_STAGE || action == VOLUME_DO_EXPAND || action == VOLUME_DO_UNSTAGE);
+    CHECK(volume->life.running == action);
     operation->job = (struct env_job){.run = run, .on_done = on_done};
     operation->volume = volume;
     operation->action = action;

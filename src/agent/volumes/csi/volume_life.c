@@ -215,6 +215,8 @@ void volume_life_step(
 {
     const struct step step = {.life = life, .input = input, .output = out_output};
 
+    CHECK(input->finished != VOLUME_DO_DETACH);
+    CHECK(input->outcome < CSI_OUTCOMES);
     *out_output = (struct volume_output){0};
     life->is_check_due &= input->demand.needs_attachment;
     if (input->finished != VOLUME_DO_NOTHING && input->finished == life->running) {
