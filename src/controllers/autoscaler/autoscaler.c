@@ -244,14 +244,11 @@ static bool classify_pods(
                         read_usage(resource, &measured, &pods[i].used, &window_ms);
         struct doc pod;
 
-        if (is_pending(object)) {
-            pods[i].part = AUTOSCALER_UNREADY;
-        } else if (!is_known) {
-            pods[i].part = AUTOSCALER_MISSING;
-        } else if (is_unready(scaling, resource, object, measurement.taken_ms, window_ms)) {
+        if (is_pending(object) ||
+            (is_known && is_unready(scaling, resource, object, measurement.taken_ms, window_ms))) {
             pods[i].part = AUTOSCALER_UNREADY;
         } else {
-            pods[i].part = AUTOSCALER_COUNTS;
+            pods[i].part = is_known ? AUTOSCALER_COUNTS : AUTOSCALER_MISSING;
         }
         if (!resource->target.is_percent || object_doc_of(object, builtin_kind(KIND_POD), 0,
                                                 scaling->input->arena, &pod) != ERR_OK) {
