@@ -242,10 +242,12 @@ static enum err set_up_eth0(
 }
 
 /* A pod takes IPv6 from us alone: the machine may keep it from new links, and neither routers nor
- * the node itself tell it of other ways. */
+ * the node itself tell it of other ways. Its link-local address must be in the EUI-64 format, which
+ * is the only one that source_filter.h passes. */
 static enum err set_ipv6_rules(struct error *error)
 {
-    static const char *const names[] = {"disable_ipv6", "accept_ra", "accept_redirects"};
+    static const char *const names[] = {
+        "addr_gen_mode", "disable_ipv6", "accept_ra", "accept_redirects"};
     char path[64];
     enum err err = ERR_OK;
 

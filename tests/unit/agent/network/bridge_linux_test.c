@@ -153,6 +153,28 @@ static void pods_have_ipv6_where_the_node_has_a_podcidr_of_it(void **cmocka_stat
     close(listener);
 }
 
+/* With net.core.devconf_inherit_init_net, a new namespace has the machine's defaults. */
+static void a_pod_has_an_eui64_link_local_address_whatever_the_default(void **cmocka_state)
+{
+    struct bridge_rig *rig = *cmocka_state;
+    char path[NETWORK_PATH_MAX];
+    int file = -1;
+    bool is_eui64;
+
+    bridge_rig_configure(rig, "10.244.1.0/24,fd00:10:244:1::/64");
+    bridge_pod_path(((struct bridge *)rig->network)->netns_dir, FIRST, path);
+    assert_int_equal(bridge_pin((struct bridge *)rig->network, path, false, &rig->error), ERR_OK);
+    assert_int_equal(bridge_enter(path, &file, &rig->error), ERR_OK);
+    assert_int_equal(bridge_sysctl("ipv6/conf/default/addr_gen_mode", "3", &rig->error), ERR_OK);
+    bridge_leave((struct bridge *)rig->network, &file);
+    bridge_rig_start(rig, FIRST, NULL);
+    assert_int_equal(bridge_enter(path, &file, &rig->error), ERR_OK);
+    is_eui64 = bridge_sysctl_is("ipv6/conf/eth0/addr_gen_mode", '0') &&
+               bridge_sysctl_is("ipv6/conf/default/addr_gen_mode", '3');
+    bridge_leave((struct bridge *)rig->network, &file);
+    assert_true(is_eui64);
+}
+
 /* From now on the link asks nobody where an address is. */
 static void forbid_questions(struct bridge_rig *rig, const char *netns, const char *link)
 {
@@ -485,6 +507,8 @@ static void removal_leaves_nothing(void **cmocka_state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_pod_has_an_eui64_link_local_address_whatever_the_default,
+            bridge_rig_set_up, bridge_rig_tear_down),
         cmocka_unit_test_setup_teardown(the_node_ignores_router_advertisements_from_pods,
             bridge_rig_set_up, bridge_rig_tear_down),
         cmocka_unit_test_setup_teardown(pods_pass_where_docker_drops_what_is_forwarded,
