@@ -51,7 +51,11 @@ static void on_pod_changed(
         return;
     }
     worker = map_get(&agent->workers, uid_of(now));
-    if (worker != NULL) {
+    if (worker != NULL && agent->shutdown != NULL) {
+        if (!node_shutdown_defers(worker, now)) {
+            pod_worker_update(worker, now);
+        }
+    } else if (worker != NULL) {
         if (pod_worker_spec(worker)->is_deleted || !pod_drain_hold(agent->pod_drain, key, now)) {
             pod_worker_update(worker, now);
         }
@@ -720,23 +724,6 @@ void agent_destroy(struct agent **pointer)
     env_timer_destroy(&agent->timer);
     orphans_destroy(&agent->found_orphans);
     free(agent);
-}
-
-enum err agent_shut_down(
-    struct agent *agent, bool is_short, void (*on_done)(void *data), void *data)
-{
-    const struct node_shutdown_options options = {.env = agent->options.env,
-        .is_short = is_short,
-        .on_pod_wanted = next_worker,
-        .pods_data = agent,
-        .on_done = on_done,
-        .data = data};
-
-    if (!agent->has_begun) {
-        return ERR_UNAVAILABLE;
-    }
-    node_set_ready(agent->node, false, "node is shutting down");
-    return node_shutdown_create(&options, &agent->shutdown);
 }
 
 bool agent_configure_dns(struct agent *agent, const struct doc *config_map)

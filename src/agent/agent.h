@@ -80,10 +80,16 @@ MUST_USE enum err agent_create(const struct agent_options *options, struct agent
 /* Leaves NULL; accepts NULL inside. Not from inside a callback of the client. */
 void agent_destroy(struct agent **agent);
 
+enum agent_shutdown_kind {
+    AGENT_SHUTDOWN_NORMAL,
+    AGENT_SHUTDOWN_SHORT,  /* Within NODE_SHUTDOWN_SHORT_MS. */
+    AGENT_SHUTDOWN_CLUSTER /* The same, but all nodes stop together, so no pod is replaced. */
+};
+
 /* Mark the node as not ready and stop its pods (node_shutdown.h); no pod starts afterwards. At most
  * once. ERR_UNAVAILABLE: the agent has not taken over the pods yet; ERR_NO_MEMORY. */
 MUST_USE enum err agent_shut_down(
-    struct agent *agent, bool is_short, void (*on_done)(void *data), void *data);
+    struct agent *agent, enum agent_shutdown_kind kind, void (*on_done)(void *data), void *data);
 
 /* Record a Warning event about the node. */
 void agent_warn(const struct agent *agent, const char *reason, const char *message);

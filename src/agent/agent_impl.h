@@ -111,6 +111,9 @@ void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopt
  * is the agent. */
 void agent_workers_add_returned(void *data, const char *pod_uid);
 
+/* Deliver a deletion that the worker has not seen yet; `data` is the agent. */
+void agent_workers_catch_up(void *data, struct pod_worker *worker);
+
 /* The callback for a worker that has ended; `data` is the agent. */
 void agent_workers_remove(void *data, struct pod_worker *worker);
 

@@ -44,8 +44,8 @@ void agent_workers_add_returned(void *data, const char *pod_uid)
     }
 }
 
-/* The worker's pod, if a restore has brought it back. */
-static const struct doc *find_restored(const struct agent *agent, const struct pod_worker *worker)
+/* The pod that has the worker's name and UID, or NULL. */
+static const struct doc *find_pod(const struct agent *agent, const struct pod_worker *worker)
 {
     const struct pod_spec *spec = pod_worker_spec(worker);
     char key[REFLECTOR_KEY_MAX];
@@ -53,11 +53,28 @@ static const struct doc *find_restored(const struct agent *agent, const struct p
 
     (void)snprintf(key, sizeof key, "%.*s/%.*s", TEXT_OF(spec->namespace), TEXT_OF(spec->name));
     pod = reflector_get(agent->pods, key);
+    return bytes_are_equal(GET_TEXT(pod, Pod.metadata.uid), spec->uid) ? pod : NULL;
+}
+
+void agent_workers_catch_up(void *data, struct pod_worker *worker)
+{
+    const struct doc *pod = find_pod(data, worker);
+
+    if (HAS(pod, Pod.metadata.deletionTimestamp) && !pod_worker_spec(worker)->is_deleted) {
+        pod_worker_update(worker, pod);
+    }
+}
+
+/* The worker's pod, if a restore has brought it back. */
+static const struct doc *find_restored(const struct agent *agent, const struct pod_worker *worker)
+{
+    const struct doc *pod = find_pod(agent, worker);
+
     /* The response to the worker's own deletion can be ahead of the watch. */
     if (pod_worker_life(worker)->is_working && HAS(pod, Pod.metadata.deletionTimestamp)) {
         return NULL;
     }
-    return bytes_are_equal(GET_TEXT(pod, Pod.metadata.uid), spec->uid) ? pod : NULL;
+    return pod;
 }
 
 void agent_workers_remove(void *data, struct pod_worker *worker)

@@ -9,7 +9,9 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "schema/field/field.h"
 
+enum { KNOWN_MAX = 64 << 20, QUIET_CONFLICTS_MAX = 5 };
 enum { RETRY_MS = 1000, WORK_MAX = 1 << 20, UID_MAX = 40, TEXT_MAX = 256, TARGET_MAX = 400 };
 
 struct node {
@@ -23,10 +25,11 @@ struct node {
     uint64_t incarnation; /* Of the cluster when the Node was last seen. */
     bool is_registered;
     bool is_ready;
-    bool has_ipv6;     /* Its pods. */
-    bool is_decided;   /* node_set_ready() was called. */
-    bool is_resending; /* The status will be sent again soon: somebody sees us otherwise. */
-    uint64_t next_ms;  /* So long behind the answer to status_request the status is sent again. */
+    bool is_shutting_down, releases_pods;
+    bool is_decided;    /* node_set_ready() was called. */
+    bool is_resending;  /* The status will be sent again soon: somebody sees us otherwise. */
+    uint64_t next_ms;   /* So long behind the answer to status_request the status is sent again. */
+    unsigned conflicts; /* Of status updates, in a row. */
     char unready_text[TEXT_MAX];
     char runtime_fault[TEXT_MAX];
     char isolation[2 * TEXT_MAX];
@@ -34,14 +37,36 @@ struct node {
     unsigned skipped; /* Confinement steps. */
     char failed_children[CHILD_HEALTH_TEXT_SIZE];
     struct arena known_arena;
-    struct doc known; /* The status that the API has. */
+    struct doc known; /* The Node that the API has; null: unknown. */
 };
+
+static const char *unready_text(const struct node *node)
+{
+    if (node->is_ready) {
+        return node->runtime_fault;
+    }
+    if (node->is_decided) {
+        return node->unready_text;
+    }
+    return GET_TEXT(&node->known, Node.spec.podCIDR).size > 0
+               ? "the agent is starting"
+               : "waiting for a pod CIDR; if none is free, the Node has the event CIDRNotAvailable";
+}
+
+static void set_known(struct node *node, const struct doc *doc)
+{
+    arena_reset(&node->known_arena);
+    node->known = doc_null();
+    if (doc != NULL && doc_copy(doc, &node->known_arena, &node->known) != ERR_OK) {
+        node->known = doc_object();
+    }
+}
 
 static void fill_facts(struct node *node, struct node_doc_facts *out_facts)
 {
     *out_facts = (struct node_doc_facts){.name = node->options.name,
         .address = node->options.address,
-        .address6 = node->has_ipv6 ? node->options.address6 : NULL,
+        .address6 = GET_COUNT(&node->known, Node.spec.podCIDRs) > 1 ? node->options.address6 : NULL,
         .port = node->options.port,
         .pod_cidr = node->options.pod_cidr,
         .host = node->options.host,
@@ -49,7 +74,8 @@ static void fill_facts(struct node *node, struct node_doc_facts *out_facts)
         .is_ready = node->is_ready && node->runtime_fault[0] == '\0',
         .pressure = node->options.pressure,
         .devices = node->options.devices,
-        .unready_text = node->is_ready ? node->runtime_fault : node->unready_text,
+        .unready_text = unready_text(node),
+        .releases_pods = node->releases_pods,
         .isolation = node->isolation,
         .wall_ms = env_wall_ms(node->options.env)};
 }
@@ -92,10 +118,13 @@ static void note_deletion(struct node *node)
             node->options.name);
     }
     node->is_registered = false;
+    set_known(node, NULL);
     env_timer_start(node->status_timer, RETRY_MS, 0);
 }
 
 /* -- Status ------------------------------------------------------------------------------------ */
+
+static void get_node(struct node *node);
 
 static void on_status_sent(void *data, const struct api_outcome *outcome)
 {
@@ -104,6 +133,14 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
     node->status_request = NULL;
     if (outcome->result == ERR_NOT_FOUND) { /* Deleted before a watch knew of it. */
         note_deletion(node);
+        return;
+    }
+    node->conflicts = outcome->result == ERR_CONFLICT ? node->conflicts + 1 : 0;
+    if (node->conflicts > 0) {
+        set_known(node, NULL);
+    }
+    if (node->conflicts > 0 && node->conflicts <= QUIET_CONFLICTS_MAX) {
+        node_hurry(node);
         return;
     }
     if (outcome->result != ERR_OK) {
@@ -118,9 +155,8 @@ static void on_status_due(void *data)
 {
     struct node *node = data;
     AUTO(arena_deinit) struct arena arena = {0};
-    const struct doc *before = node->known.type == DOC_OBJECT ? &node->known : NULL;
     struct node_doc_facts facts;
-    struct doc body = doc_object(), status;
+    struct doc body = doc_object(), metadata, status;
     const struct node_doc_children children = {node->skipped, node->failed_children};
     char target[TARGET_MAX];
     struct tree tree;
@@ -133,19 +169,24 @@ static void on_status_due(void *data)
         node->next_ms = 0; /* What is on its way may be older than what is to be told. */
         return;
     }
+    if (node->known.type == DOC_NULL) { /* The status depends on what the Node has. */
+        get_node(node);
+        return;
+    }
     node->next_ms = NODE_STATUS_MS;
     arena_init(&arena, WORK_MAX);
     tree_init(&tree, &arena);
     fill_facts(node, &facts);
-    status = node_doc_status(&tree, &facts, before);
-    /* Otherwise addresses that a cloud controller has added stay. */
-    if (facts.address6 != NULL || (facts.flags != NULL && facts.flags->external_ips != NULL &&
-                                      facts.flags->external_ips[0] != '\0')) {
-        node_doc_replace_addresses(&tree, &status);
-    }
+    status = node_doc_status(&tree, &facts, &node->known);
     (void)tell_volumes(node, &tree, &status);
-    tree_set(&tree, &body, "metadata",
-        node_doc_metadata(&tree, node->knows_children ? &children : NULL));
+    metadata = node_doc_metadata(&tree, &facts, node->knows_children ? &children : NULL);
+    /* A cloud controller manager may be writing addresses at this moment. */
+    if (HAS(&status, NodeStatus.addresses) && facts.flags != NULL &&
+        facts.flags->has_cloud_provider) {
+        SET_FIELD(&tree, &metadata, ObjectMeta.resourceVersion,
+            doc_string(GET_TEXT(&node->known, Node.metadata.resourceVersion)));
+    }
+    tree_set(&tree, &body, "metadata", metadata);
     tree_set(&tree, &body, "status", status);
     snprintf(target, sizeof target, "/api/v1/nodes/%s/status", node->options.name);
     if (tree.err != ERR_OK || ask(node, "PATCH", target, API_CLIENT_STRATEGIC_PATCH, &body,
@@ -260,16 +301,35 @@ static void warn_of_unset_labels(const struct node *node, const struct doc *doc)
     }
 }
 
+static void warn_of_unset_provider_id(const struct node *node, const struct doc *doc)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
+    const char *given = node->options.flags == NULL ? NULL : node->options.flags->provider_id;
+    struct bytes name = bytes_of_string(node->options.name);
+    struct bytes found = GET_TEXT(doc, Node.spec.providerID);
+    const struct event_about about = {.kind = "Node", .name = name, .uid = name};
+
+    if (given != NULL && given[0] != '\0' && !text_is(found, given)) {
+        event_recorder_tell(node->options.recorder, &about, true, "ProviderIDNotApplied",
+            text_format(&arena, "--provider-id %s is not applied, because the Node exists: %s",
+                given,
+                found.size == 0 ? "set spec.providerID with kubectl patch"
+                                : "it has another ID, which cannot be changed"));
+    }
+}
+
 static void on_known(void *data, const struct api_outcome *outcome)
 {
     struct node *node = data;
     struct bytes uid = tree_text(doc_lookup(outcome->doc, "metadata"), "uid");
 
     node->register_request = NULL;
+    if (outcome->result == ERR_NOT_FOUND) {
+        note_deletion(node);
+        return;
+    }
     if (outcome->result != ERR_OK) {
-        if (outcome->result != ERR_NOT_FOUND) {
-            trace(TRACE_WARNING, "agent", "cannot register the node: %s", outcome->text);
-        }
+        trace(TRACE_WARNING, "agent", "cannot register the node: %s", outcome->text);
         env_timer_start(node->status_timer, RETRY_MS, 0);
         return;
     }
@@ -278,11 +338,15 @@ static void on_known(void *data, const struct api_outcome *outcome)
     if (!node->is_registered) {
         trace(TRACE_INFO, "agent", "registered as node %s", node->options.name);
         warn_of_unset_labels(node, outcome->doc);
+        warn_of_unset_provider_id(node, outcome->doc);
         if (node->options.on_registered != NULL) {
             node->options.on_registered(node->options.data);
         }
     }
     node->is_registered = true;
+    if (node->known.type == DOC_NULL) {
+        set_known(node, outcome->doc);
+    }
     if (!node->is_decided) { /* Its pods go on running meanwhile, and to be asked. */
         node->is_ready = was_ready(outcome->doc);
     }
@@ -294,6 +358,9 @@ static void get_node(struct node *node)
 {
     char target[TARGET_MAX];
 
+    if (node->register_request != NULL) {
+        return;
+    }
     snprintf(target, sizeof target, "/api/v1/nodes/%s", node->options.name);
     if (ask(node, "GET", target, NULL, NULL, on_known, &node->register_request) != ERR_OK) {
         env_timer_start(node->status_timer, RETRY_MS, 0);
@@ -349,10 +416,25 @@ static void on_timer_expired(void *data)
 
 void node_set_ready(struct node *node, bool is_ready, const char *text)
 {
+    if (node->is_shutting_down) {
+        return;
+    }
     node->is_decided = true;
     node->is_ready = is_ready;
     snprintf(node->unready_text, sizeof node->unready_text, "%s", text);
     node_hurry(node);
+}
+
+void node_set_shutting_down(struct node *node, bool releases_pods)
+{
+    node_set_ready(node, false, "node is shutting down");
+    node->is_shutting_down = true;
+    node->releases_pods = releases_pods;
+}
+
+bool node_is_reporting(const struct node *node)
+{
+    return node->is_registered && (node->status_request != NULL || node->next_ms == 0);
 }
 
 void node_set_runtime_fault(struct node *node, const char *text)
@@ -397,21 +479,16 @@ void node_look(struct node *node, const struct doc *doc)
     struct doc wanted;
     struct tree tree;
 
-    arena_reset(&node->known_arena);
-    node->known = doc_null();
     if (doc == NULL) {
         note_deletion(node);
         return;
     }
     node->incarnation = incarnation_of(node);
-    if (status != NULL && doc_copy(status, &node->known_arena, &node->known) != ERR_OK) {
-        node->known = doc_null();
-    }
-    node->has_ipv6 = tree_at(doc, "spec.podCIDRs.1") != NULL;
+    set_known(node, doc);
     arena_init(&arena, WORK_MAX);
     tree_init(&tree, &arena);
     fill_facts(node, &facts);
-    wanted = node_doc_status(&tree, &facts, status);
+    wanted = node_doc_status(&tree, &facts, doc);
     if (tree.err != ERR_OK || !node->is_registered ||
         (!node_doc_differs(&wanted, status) && !tell_volumes(node, &tree, &wanted))) {
         return;
@@ -436,8 +513,7 @@ enum err node_create(const struct node_options *options, struct node **out_node)
     }
     node->options = *options;
     node->known = doc_null();
-    arena_init(&node->known_arena, WORK_MAX);
-    snprintf(node->unready_text, sizeof node->unready_text, "the agent is starting");
+    arena_init(&node->known_arena, KNOWN_MAX);
     err = env_timer_create(options->env, on_renew_due, node, &node->renew_timer);
     if (err == ERR_OK) {
         err = env_timer_create(options->env, on_timer_expired, node, &node->status_timer);

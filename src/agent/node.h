@@ -58,6 +58,12 @@ void node_destroy(struct node **node);
  * knows stays as ready as it was. */
 void node_set_ready(struct node *node, bool is_ready, const char *text);
 
+/* Make the node not ready for good. With `releases_pods`, the cluster may replace its pods. */
+void node_set_shutting_down(struct node *node, bool releases_pods);
+
+/* Whether a change of the status is being sent, or is about to be. */
+bool node_is_reporting(const struct node *node);
+
 /* Why the container runtime is down, which makes the node not ready; "": it works. Copied. */
 void node_set_runtime_fault(struct node *node, const char *text);
 

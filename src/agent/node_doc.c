@@ -6,7 +6,11 @@
 #include "agent/confinement/child_health.h"
 #include "agent/confinement/confinement_linux.h"
 #include "agent/huge_pages/huge_pages.h"
+#include "agent/status/runtime_handlers.h"
+#include "agent/status/status_addresses.h"
 #include "base/text.h"
+#include "schema/field/field.h"
+#include "schema/kubelet/shutdown_reason.h"
 #include "schema/moment.h"
 #include "schema/quantity.h"
 #include "schema/quota/resource_name.h"
@@ -30,13 +34,17 @@ static struct doc skipped_steps(struct tree *tree, unsigned steps)
     return list.size == 0 ? doc_null() : doc_string(bytes_of(list.base + 1, list.size - 1));
 }
 
-struct doc node_doc_metadata(struct tree *tree, const struct node_doc_children *children)
+struct doc node_doc_metadata(
+    struct tree *tree, const struct node_doc_facts *facts, const struct node_doc_children *children)
 {
     struct doc metadata = doc_object();
     struct doc annotations = doc_object();
 
     tree_set(tree, &annotations, "volumes.kubernetes.io/controller-managed-attach-detach",
         doc_text("true"));
+    if (facts->flags != NULL && facts->flags->has_cloud_provider) {
+        tree_set(tree, &annotations, NODE_DOC_PROVIDED_IPS, status_addresses_provided(tree, facts));
+    }
     if (children != NULL) {
         tree_set(tree, &annotations, NODE_DOC_SKIPPED, skipped_steps(tree, children->skipped));
         tree_set(tree, &annotations, CHILD_HEALTH_ANNOTATION,
@@ -49,7 +57,7 @@ struct doc node_doc_metadata(struct tree *tree, const struct node_doc_children *
 struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts)
 {
     struct doc node = doc_object();
-    struct doc metadata = node_doc_metadata(tree, NULL);
+    struct doc metadata = node_doc_metadata(tree, facts, NULL);
     struct doc labels = doc_object();
     struct doc given = kubelet_flags_labels(tree, facts->flags);
     struct doc taints = kubelet_flags_taints(tree, facts->flags);
@@ -66,6 +74,9 @@ struct doc node_doc_node(struct tree *tree, const struct node_doc_facts *facts)
     }
     if (taints.count > 0) {
         tree_set(tree, &spec, "taints", taints);
+    }
+    if (facts->flags != NULL && facts->flags->provider_id != NULL) {
+        SET_FIELD(tree, &spec, NodeSpec.providerID, doc_text(facts->flags->provider_id));
     }
     tree_set(tree, &metadata, "name", doc_text(facts->name));
     tree_set(tree, &metadata, "labels", labels);
@@ -208,6 +219,7 @@ static struct doc conditions(
     struct tree *tree, const struct node_doc_facts *facts, const struct doc *before)
 {
     const bool *is_short = facts->pressure->is_short;
+    const char *unready_reason = facts->releases_pods ? SHUTDOWN_REASON : "KubeletNotReady";
     const struct condition all[] = {
         {"MemoryPressure", is_short[PRESSURE_MEMORY],
             is_short[PRESSURE_MEMORY] ? "KubeletHasInsufficientMemory"
@@ -221,7 +233,7 @@ static struct doc conditions(
             is_short[PRESSURE_PIDS] ? "KubeletHasInsufficientPID" : "KubeletHasSufficientPID",
             is_short[PRESSURE_PIDS] ? "kubelet has insufficient PID available"
                                     : "kubelet has sufficient PID available"},
-        {"Ready", facts->is_ready, facts->is_ready ? "KubeletReady" : "KubeletNotReady",
+        {"Ready", facts->is_ready, facts->is_ready ? "KubeletReady" : unready_reason,
             facts->is_ready ? "kubelet is posting ready status" : facts->unready_text}};
     struct doc list = doc_array();
 
@@ -230,17 +242,6 @@ static struct doc conditions(
     }
     add_network_condition(tree, &list, facts, before);
     return list;
-}
-
-static void add_address(struct tree *tree, struct doc *list, const char *type, const char *address)
-{
-    struct doc doc = doc_object();
-
-    if (address != NULL && address[0] != '\0') {
-        tree_set(tree, &doc, "type", doc_text(type));
-        tree_set(tree, &doc, "address", doc_text(address));
-        tree_append(tree, list, doc);
-    }
 }
 
 static struct doc node_info(struct tree *tree, const struct host_facts *host)
@@ -260,27 +261,31 @@ static struct doc node_info(struct tree *tree, const struct host_facts *host)
     return doc;
 }
 
-struct doc node_doc_status(
-    struct tree *tree, const struct node_doc_facts *facts, const struct doc *before)
+/* A merge would treat two addresses of one type as the same. */
+static void set_addresses(struct tree *tree, struct doc *status, const struct node_doc_facts *facts,
+    const struct doc *node)
 {
+    struct doc addresses = status_addresses_of(tree, facts, node);
+    const struct doc *before = GET_LIST(node, Node.status.addresses);
+    struct doc directive = doc_object();
+
+    if (before == NULL || !doc_is_equal(&addresses, before)) {
+        tree_set(tree, &directive, "$patch", doc_text("replace"));
+        tree_append(tree, &addresses, directive);
+        SET_FIELD(tree, status, NodeStatus.addresses, addresses);
+    }
+}
+
+struct doc node_doc_status(
+    struct tree *tree, const struct node_doc_facts *facts, const struct doc *node)
+{
+    const struct doc *before = GET(node, Node.status);
     struct doc status = doc_object();
-    struct doc addresses = doc_array();
-    struct doc external = kubelet_flags_external_ips(tree, facts->flags);
     struct doc endpoints = doc_object();
     struct doc endpoint = doc_object();
     struct doc features = doc_object();
 
-    add_address(tree, &addresses, "InternalIP", facts->address);
-    add_address(tree, &addresses, "InternalIP", facts->address6);
-    for (uint32_t i = 0; i < external.count; i++) {
-        struct doc address = doc_object();
-
-        tree_set(tree, &address, "type", doc_text("ExternalIP"));
-        tree_set(tree, &address, "address", external.elements[i]);
-        tree_append(tree, &addresses, address);
-    }
-    add_address(tree, &addresses, "Hostname", facts->name);
-    tree_set(tree, &status, "addresses", addresses);
+    set_addresses(tree, &status, facts, node);
     tree_set(tree, &status, "allocatable", allocatable(tree, facts, before));
     tree_set(tree, &status, "capacity", resources(tree, facts, "capacity"));
     tree_set(tree, &status, "conditions", conditions(tree, facts, before));
@@ -292,18 +297,11 @@ struct doc node_doc_status(
     tree_set(tree, &features, "supplementalGroupsPolicy", doc_bool(true));
     tree_set(tree, &status, "features", features);
     tree_set(tree, &status, "nodeInfo", node_info(tree, facts->host));
+    if (facts->host->oci_runtime != NULL) {
+        SET_FIELD(tree, &status, NodeStatus.runtimeHandlers,
+            runtime_handlers_of(tree, facts->host, facts->flags));
+    }
     return status;
-}
-
-void node_doc_replace_addresses(struct tree *tree, struct doc *status)
-{
-    const struct doc *there = tree_at(status, "addresses");
-    struct doc addresses = there == NULL ? doc_array() : tree_shallow(tree, there);
-    struct doc directive = doc_object();
-
-    tree_set(tree, &directive, "$patch", doc_text("replace"));
-    tree_append(tree, &addresses, directive);
-    tree_set(tree, status, "addresses", addresses);
 }
 
 /* Resources that the agent does not report stay in the status. */
@@ -319,7 +317,8 @@ static bool resources_differ(const struct doc *now, const struct doc *before)
 
 bool node_doc_differs(const struct doc *status, const struct doc *before)
 {
-    static const char *const plain[] = {"addresses", "daemonEndpoints", "features", "nodeInfo"};
+    static const char *const plain[] = {
+        "addresses", "daemonEndpoints", "features", "nodeInfo", "runtimeHandlers"};
     const struct doc *list = tree_at(status, "conditions");
 
     if (resources_differ(tree_at(status, "capacity"), tree_at(before, "capacity")) ||

@@ -19,6 +19,8 @@
 #define NODE_DOC_NAMESPACE "kube-node-lease"
 /* The annotation that lists the confinement steps which the agent's children had to skip. */
 #define NODE_DOC_SKIPPED "reckon.dev/skipped-confinement"
+/* The annotation by which a cloud controller manager learns the addresses that the agent uses. */
+#define NODE_DOC_PROVIDED_IPS "alpha.kubernetes.io/provided-node-ip"
 
 struct node_doc_facts {
     const char *name;
@@ -33,6 +35,7 @@ struct node_doc_facts {
     const struct doc *devices; /* As device_plugins_counts(); NULL: none. */
     bool is_ready;
     const char *unready_text; /* Why not. */
+    bool releases_pods;       /* It shuts down, and its pods may be replaced on other nodes. */
     const char *isolation;    /* Why its pods reach no other node's; NULL or "": they do. */
     uint64_t wall_ms;
 };
@@ -47,16 +50,13 @@ struct node_doc_children {
 
 /* The metadata that the agent also sets on a Node that it did not create. With NULL, the
  * annotations about its children stay as they are. */
-struct doc node_doc_metadata(struct tree *tree, const struct node_doc_children *children);
+struct doc node_doc_metadata(struct tree *tree, const struct node_doc_facts *facts,
+    const struct node_doc_children *children);
 
-/* Its status. `before` (NULL: none), what the API has, gives times of conditions that did not
- * change. */
+/* The status, as a strategic merge patch for `node`, which is the Node in the API or NULL. It has
+ * `addresses` only if they must change, and then replaces the list. */
 struct doc node_doc_status(
-    struct tree *tree, const struct node_doc_facts *facts, const struct doc *before);
-
-/* Make the status one that takes the place of the addresses that the API has, when it is sent as a
- * strategic patch: by their type alone two of a kind would be one. */
-void node_doc_replace_addresses(struct tree *tree, struct doc *status);
+    struct tree *tree, const struct node_doc_facts *facts, const struct doc *node);
 
 /* Whether two statuses differ in more than heartbeats. */
 bool node_doc_differs(const struct doc *status, const struct doc *before);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * reckon agent: runs until it is told to stop, or must; the node's pods run on. SIGUSR1 stops the
- * pods instead, and a SIGTERM that follows waits for that. SIGPWR does both within seconds.
+ * pods instead, and a SIGTERM that follows waits for that. SIGPWR does both within seconds. So
+ * does SIGUSR2, with which `reckon up` stops all its nodes: no pod is then replaced.
  */
 #include <limits.h>
 #include <signal.h>
@@ -112,6 +113,14 @@ static void on_pods_stopped(void *data)
     }
 }
 
+static enum agent_shutdown_kind shutdown_kind_of(int number)
+{
+    if (number == SIGUSR1) {
+        return AGENT_SHUTDOWN_NORMAL;
+    }
+    return number == SIGPWR ? AGENT_SHUTDOWN_SHORT : AGENT_SHUTDOWN_CLUSTER;
+}
+
 static void on_shutdown_signal(void *data, int number)
 {
     struct running *running = data;
@@ -119,9 +128,9 @@ static void on_shutdown_signal(void *data, int number)
     if (running->pods == PODS_RUNNING && running->host != NULL) {
         trace(TRACE_INFO, "agent", "shutting the node down on signal %d", number);
         running->pods = PODS_STOPPING;
-        agent_host_shut_down(running->host, number == SIGPWR, on_pods_stopped);
+        agent_host_shut_down(running->host, shutdown_kind_of(number), on_pods_stopped);
     }
-    if (number == SIGPWR) {
+    if (number != SIGUSR1) {
         on_signal(data, number);
     }
 }
@@ -172,6 +181,7 @@ static enum err run_in(struct running *running, struct agent_host_options *optio
     (void)umask(022);
     if (env_posix_on_signal(running->env, SIGTERM, on_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGUSR1, on_shutdown_signal, running) != ERR_OK ||
+        env_posix_on_signal(running->env, SIGUSR2, on_shutdown_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGPWR, on_shutdown_signal, running) != ERR_OK ||
         env_posix_on_signal(running->env, SIGINT, on_signal, running) != ERR_OK) {
         return error_set(&running->error, ERR_NO_MEMORY, "cannot install signal handlers");
@@ -234,6 +244,10 @@ static struct kubelet_flags kubelet_flags_of(const struct arguments *arguments, 
     return (struct kubelet_flags){.labels = arguments->node_label.text,
         .taints = taints,
         .external_ips = arguments->node_external_ip.text,
+        .provider_id = arguments->provider_id,
+        .has_cloud_provider = arguments->cloud_provider != NULL,
+        .runtime_handlers = arguments->runtime_handler,
+        .default_runtime_handler = arguments->default_runtime_handler,
         .system_reserved = arguments->system_reserved.text,
         .kube_reserved = arguments->kube_reserved.text,
         .eviction_hard = arguments->eviction_hard.text,
@@ -273,8 +287,6 @@ enum exit_code run_agent(const struct arguments *arguments)
         .image_archives = arguments->image_archives,
         .resolv_conf = arguments->resolv_conf,
         .unsafe_sysctls = arguments->allowed_unsafe_sysctls,
-        .runtime_handlers = arguments->runtime_handler,
-        .default_runtime_handler = arguments->default_runtime_handler,
         .log_links = arguments->log_links,
         .on_failed = on_failed,
         .on_outdated = on_outdated,

@@ -307,8 +307,8 @@ static enum err make_parts(struct agent_host *host, struct error *error)
         .cgroup_parent = from->cgroup_parent != NULL ? from->cgroup_parent : CGROUP_PARENT_DEFAULT,
         .plain_http = host->registries.items,
         .sources = host->sources,
-        .handlers = from->runtime_handlers,
-        .default_handler = from->default_runtime_handler,
+        .handlers = from->kubelet.runtime_handlers,
+        .default_handler = from->kubelet.default_runtime_handler,
         .log_links = from->log_links};
     char ranges[CLUSTER_CONFIG_CIDR_SIZE];
     struct bridge_linux_options network = {.dir = from->dir,
@@ -785,10 +785,11 @@ void agent_host_destroy(struct agent_host **pointer)
     free(host);
 }
 
-void agent_host_shut_down(struct agent_host *host, bool is_short, void (*on_done)(void *data))
+void agent_host_shut_down(
+    struct agent_host *host, enum agent_shutdown_kind kind, void (*on_done)(void *data))
 {
     if (host->agent == NULL ||
-        agent_shut_down(host->agent, is_short, on_done, host->options.data) != ERR_OK) {
+        agent_shut_down(host->agent, kind, on_done, host->options.data) != ERR_OK) {
         trace(TRACE_WARNING, "agent", "cannot stop the pods: the agent does not manage them yet");
         on_done(host->options.data);
     }

@@ -11,6 +11,7 @@
 #ifndef CLI_AGENT_HOST_H
 #define CLI_AGENT_HOST_H
 
+#include "agent/agent.h"
 #include "agent/config/kubelet_flags.h"
 #include "agent/images/sources/image_sources_linux.h"
 #include "base/env.h"
@@ -34,11 +35,10 @@ struct agent_host_options {
     const char *insecure_registries;       /* "host:port,..." */
     struct kubelet_flags kubelet;
     struct image_sources_options images;
-    const char *image_archives;                             /* A directory. */
-    const char *resolv_conf;                                /* The node's own. */
-    const char *unsafe_sysctls;                             /* As of pod_admission. */
-    const char *runtime_handlers, *default_runtime_handler; /* As of engine_options. */
-    const char *log_links;                                  /* The same. */
+    const char *image_archives; /* A directory. */
+    const char *resolv_conf;    /* The node's own. */
+    const char *unsafe_sysctls; /* As of pod_admission. */
+    const char *log_links;      /* The same. */
     /* It cannot go on. */
     void (*on_failed)(void *data, const struct error *error);
     /* The cluster has other settings: destroy the host, and create another one. */
@@ -57,6 +57,7 @@ void agent_host_destroy(struct agent_host **host);
 
 /* As agent_shut_down(), at most once. `on_done` gets the options' data; it is called at once if the
  * agent has not started yet. */
-void agent_host_shut_down(struct agent_host *host, bool is_short, void (*on_done)(void *data));
+void agent_host_shut_down(
+    struct agent_host *host, enum agent_shutdown_kind kind, void (*on_done)(void *data));
 
 #endif

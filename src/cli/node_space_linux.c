@@ -256,7 +256,7 @@ static void on_signal(struct first *first, int number)
         if (first->agent == 0) {
             _exit(0);
         }
-        (void)kill(first->agent, number == SIGNAL_ORPHANED ? SIGTERM : SIGPWR);
+        (void)kill(first->agent, number == SIGNAL_ORPHANED ? SIGTERM : SIGUSR2);
     }
 }
 

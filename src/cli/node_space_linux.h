@@ -6,7 +6,7 @@
  *   caller ── waits, hands on SIGTERM ──▶ first process (reaps, restarts) ──▶ agent ──▶ containers
  *
  * When the first process ends, the kernel removes all that is inside: processes, mounts,
- * namespaces, links. It ends when the agent has ended after SIGPWR, when the agent's very first
+ * namespaces, links. It ends when the agent has ended after SIGUSR2, when the agent's very first
  * run fails early, and when the caller dies however. While it runs, an agent that ends is started
  * again and finds its containers running.
  *

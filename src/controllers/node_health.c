@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "controllers/node/eviction_rate.h"
+#include "controllers/node/shutdown_eviction.h"
 #include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
 #include "controllers/roster.h"
@@ -79,7 +80,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 {
     bool is_node = kind->builtin == KIND_NODE;
 
-    (void)view;
+    shutdown_eviction_on_change(change, kind, view, touch);
     if (change->after == NULL || (!is_node && kind->builtin != KIND_LEASE)) {
         return;
     }
@@ -341,6 +342,9 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     const struct object *object;
     enum err err = object_key_decode(input->key, &watching.key);
 
+    if (err == ERR_OK && text_is(watching.key.resource, SHUTDOWN_EVICTION_RESOURCE)) {
+        return shutdown_eviction_reconcile(input, watching.key.name, out_reaction);
+    }
     if (err == ERR_OK && !text_is(watching.key.resource, "nodes")) {
         return eviction_rate_reconcile(input, out_reaction);
     }
@@ -378,7 +382,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor node_health_reactor = {.name = "node-controller",
-    .version = 4,
+    .version = 5,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .on_heard = on_heard,

@@ -68,6 +68,7 @@ function(drill_test name script reckon)
         ENVIRONMENT "${sanitizer_environment}")
 endfunction()
 
+drill_test(autoscaling-group autoscaling_group_test.py $<TARGET_FILE:reckon>)
 drill_test(drill drill_test.py $<TARGET_FILE:reckon> earliest new-address)
 if(RECKON_CHECK)
     drill_test(rotation rotation_test.py ${PROJECT_SOURCE_DIR}/build/release/reckon

@@ -23,6 +23,10 @@ struct kubelet_flags {
     const char *eviction_soft;                       /* "memory.available<10%" */
     const char *eviction_soft_grace_period;          /* "memory.available=1m" */
     const char *eviction_pressure_transition_period; /* "5m" */
+    const char *runtime_handlers;                    /* "NAME=PROGRAM" */
+    const char *default_runtime_handler;             /* One name. */
+    const char *provider_id;                         /* One ID. */
+    bool has_cloud_provider;
     uint64_t eviction_max_pod_grace_s;
     int64_t max_pods, pod_max_pids; /* 0: not given. */
 };

@@ -61,6 +61,8 @@ struct host_facts {
     char os_image[HOST_TEXT_MAX];     /* "Debian GNU/Linux 12 (bookworm)" */
     char architecture[HOST_TEXT_MAX]; /* As Go calls it: "amd64". */
     bool has_deep_read_only;          /* Mounts below a mount can be made read-only with it. */
+    bool has_user_namespaces;         /* Including ID-mapped layers of overlayfs. */
+    const char *oci_runtime;          /* As of host_linux_oci_runtime(). */
     bool has_selinux;
     bool lacks_apparmor;
     struct host_huge_pages huge_pages[HOST_PAGE_SIZES_MAX];

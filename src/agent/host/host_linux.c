@@ -24,6 +24,7 @@
 #include "agent/host/container_memory_linux.h"
 #include "agent/runtime/apparmor_linux.h"
 #include "agent/runtime/cgroup_root_linux.h"
+#include "agent/runtime/command_linux.h"
 
 enum {
     FILE_MAX = 8192,
@@ -127,6 +128,25 @@ bool host_linux_has_deep_read_only(void)
     return syscall(SYS_mount_setattr, -1, "", 0, NULL, 0) == 0 || errno != ENOSYS;
 }
 
+const char *host_linux_oci_runtime(void)
+{
+    char path[PATH_MAX];
+
+    if (command_find("runc", path, sizeof path)) {
+        return "runc";
+    }
+    return command_find("crun", path, sizeof path) ? "crun" : NULL;
+}
+
+/* overlayfs accepts ID-mapped layers since Linux 5.19. */
+static bool has_user_namespaces(const char *kernel)
+{
+    char text[FILE_MAX];
+
+    read_file("/proc/sys/user/max_user_namespaces", text);
+    return strtoll(text, NULL, 10) > 0 && strverscmp(kernel, "5.19") >= 0;
+}
+
 static void read_huge_pages(struct host_huge_pages out_pools[HOST_PAGE_SIZES_MAX])
 {
     glob_t found = {0};
@@ -166,8 +186,13 @@ void host_linux_read(const char *data_dir, struct host_facts *out_machine)
         snprintf(machine->kernel, HOST_TEXT_MAX, "%s", name.release);
         snprintf(machine->architecture, HOST_TEXT_MAX, "%s", architecture_of(name.machine));
     }
+    machine->has_user_namespaces = has_user_namespaces(machine->kernel);
+    machine->oci_runtime = host_linux_oci_runtime();
     read_line("/etc/machine-id", machine->machine_id);
     read_line("/sys/class/dmi/id/product_uuid", machine->system_uuid);
+    if (machine->system_uuid[0] == '\0') { /* As the kubelet does without DMI. */
+        memcpy(machine->system_uuid, machine->machine_id, HOST_TEXT_MAX);
+    }
     read_line("/proc/sys/kernel/random/boot_id", machine->boot_id);
     read_os_image(machine->os_image);
 }

@@ -15,6 +15,9 @@ void host_linux_read(const char *data_dir, struct host_facts *out_machine);
 /* Whether mounts can be made read-only with all below them (Linux 5.12). */
 bool host_linux_has_deep_read_only(void);
 
+/* The built-in runtime handler: "runc", or "crun" if only that is installed. NULL: neither is. */
+const char *host_linux_oci_runtime(void);
+
 /* How loaded it is. */
 void host_linux_load(const char *data_dir, struct host_load *out_load);
 

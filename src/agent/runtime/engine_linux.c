@@ -34,8 +34,9 @@ enum {
 
 static enum err find_programs(struct engine *engine, struct error *error)
 {
-    if (!command_find("runc", engine->runc, sizeof engine->runc) &&
-        !command_find("crun", engine->runc, sizeof engine->runc)) {
+    const char *runtime = host_linux_oci_runtime();
+
+    if (runtime == NULL || !command_find(runtime, engine->runc, sizeof engine->runc)) {
         return error_set(error, ERR_UNSUPPORTED,
             "no OCI runtime is installed: neither runc nor crun (Debian: apt install runc)");
     }

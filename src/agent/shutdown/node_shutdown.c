@@ -10,16 +10,18 @@
 enum {
     POLL_MS = 50,
     KILL_MS = 15000, /* After the grace period: for SIGKILL to work and volumes to be unmounted. */
-    REPORT_MS = 3000 /* For the last statuses to reach the API, which may be gone already. */
+    DELETIONS_MS = 3000, /* From the start: for the node controller's deletions to arrive. */
+    REPORT_MS = 3000     /* For the last statuses to reach the API, which may be gone already. */
 };
 
 struct node_shutdown {
     struct node_shutdown_options options;
     struct env_timer *timer;
-    uint64_t end_ms;      /* When all grace periods must be over. */
-    uint64_t deadline_ms; /* When the current wait ends. */
-    int64_t priority;     /* Pods up to this priority have been told to stop. */
-    bool is_reporting;    /* All priorities are done. */
+    uint64_t end_ms;           /* When all grace periods must be over. */
+    uint64_t deletions_end_ms; /* Until when deletions are awaited. */
+    uint64_t deadline_ms;      /* When the current wait ends. */
+    int64_t priority;          /* Pods up to this priority have been told to stop. */
+    bool is_reporting;         /* All priorities are done. */
 };
 
 static struct pod_worker *next_pod(const struct node_shutdown *shutdown, uint32_t *cursor)
@@ -49,6 +51,32 @@ static int64_t priority_above(const struct node_shutdown *shutdown, int64_t floo
     return lowest;
 }
 
+/* Whether a pod is left that the node controller may still delete. */
+static bool may_be_deleted(const struct node_shutdown *shutdown)
+{
+    const struct pod_worker *worker;
+    uint32_t cursor = 0;
+
+    while ((worker = next_pod(shutdown, &cursor)) != NULL) {
+        const struct pod_spec *spec = pod_worker_spec(worker);
+
+        if (!spec->is_deleted && !pod_worker_life(worker)->is_over && !spec->is_finished &&
+            GET_COUNT(spec->pod, Pod.metadata.ownerReferences) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A StatefulSet replaces a deleted pod only after the agent has confirmed the deletion. */
+static bool is_pod_reporting(const struct pod_worker *worker)
+{
+    const struct pod_spec *spec = pod_worker_spec(worker);
+
+    return pod_worker_is_reporting(worker) ||
+           (spec->is_deleted && !HAS(spec->pod, Pod.metadata.finalizers));
+}
+
 static bool is_waiting(const struct node_shutdown *shutdown)
 {
     const struct pod_worker *worker;
@@ -59,12 +87,13 @@ static bool is_waiting(const struct node_shutdown *shutdown)
         bool is_stopped =
             pod_life_is_still(life, pod_worker_spec(worker)) && life->stage != POD_CLEANING;
 
-        if (shutdown->is_reporting ? pod_worker_is_reporting(worker)
+        if (shutdown->is_reporting ? is_pod_reporting(worker)
                                    : life->is_shutting_down && !is_stopped) {
             return true;
         }
     }
-    return false;
+    return shutdown->is_reporting &&
+           shutdown->options.is_node_reporting(shutdown->options.pods_data);
 }
 
 static void stop_priority(struct node_shutdown *shutdown, uint64_t now_ms)
@@ -89,6 +118,7 @@ static void stop_priority(struct node_shutdown *shutdown, uint64_t now_ms)
         if (priority_of(worker) == shutdown->priority) {
             longest_ms = grace_ms > longest_ms ? grace_ms : longest_ms;
             pod_worker_shut_down(worker, grace_ms);
+            shutdown->options.on_pod_stopping(shutdown->options.pods_data, worker);
         }
     }
     shutdown->deadline_ms = now_ms + longest_ms + KILL_MS;
@@ -114,7 +144,7 @@ static void on_timer_expired(void *data)
     shutdown->priority = priority_above(shutdown, shutdown->priority);
     if (shutdown->priority != INT64_MAX) {
         stop_priority(shutdown, now_ms);
-    } else {
+    } else if (now_ms >= shutdown->deletions_end_ms || !may_be_deleted(shutdown)) {
         shutdown->is_reporting = true;
         shutdown->deadline_ms = now_ms + REPORT_MS;
     }
@@ -133,10 +163,22 @@ enum err node_shutdown_create(
     shutdown->options = *options;
     shutdown->end_ms = env_now_ms(options->env) +
                        (options->is_short ? NODE_SHUTDOWN_SHORT_MS : NODE_SHUTDOWN_MAX_MS);
+    shutdown->deletions_end_ms =
+        options->expects_deletions ? env_now_ms(options->env) + DELETIONS_MS : 0;
     shutdown->priority = INT64_MIN;
     env_timer_start(shutdown->timer, 0, POLL_MS);
     *out_shutdown = shutdown;
     return ERR_OK;
+}
+
+/* Any other pod may finish before its turn, and would then never get one. */
+bool node_shutdown_defers(const struct pod_worker *worker, const struct doc *pod)
+{
+    const struct pod_life *life = pod_worker_life(worker);
+
+    return HAS(pod, Pod.metadata.deletionTimestamp) && life->stage <= POD_RUNNING &&
+           !life->is_shutting_down && !life->is_deleted &&
+           pod_worker_spec(worker)->restart == POD_RESTART_ALWAYS;
 }
 
 void node_shutdown_destroy(struct node_shutdown **shutdown)

@@ -3,6 +3,9 @@
  * Graceful node shutdown: stops the node's pods in ascending order of priority. Pods of equal
  * priority stop together, and the next priority waits for them.
  *
+ * Meanwhile the node controller deletes the pods that other nodes can take (shutdown_eviction.h).
+ * They still stop in their turn, and are then cleaned up as any deleted pod.
+ *
  * Owner    create/destroy, before the workers.
  * Thread   loop thread.
  * Limit    NODE_SHUTDOWN_MAX_MS of grace periods in total, or less. A priority gets at most an
@@ -24,8 +27,12 @@ struct node_shutdown;
 struct node_shutdown_options {
     struct env *env;
     bool is_short;
+    bool expects_deletions; /* The node controller gets a few seconds to delete pods. */
     /* Iterate over the node's pods; `cursor` starts at 0. Returns NULL after the last one. */
     struct pod_worker *(*on_pod_wanted)(void *pods_data, uint32_t *cursor);
+    /* It is the pod's turn: deliver the deletion that node_shutdown_defers() has held back. */
+    void (*on_pod_stopping)(void *pods_data, struct pod_worker *worker);
+    bool (*is_node_reporting)(void *pods_data);
     void *pods_data;
     void (*on_done)(void *data);
     void *data;
@@ -34,6 +41,9 @@ struct node_shutdown_options {
 /* Starts the shutdown immediately. Fails with ERR_NO_MEMORY. */
 MUST_USE enum err node_shutdown_create(
     const struct node_shutdown_options *options, struct node_shutdown **out_shutdown);
+
+/* During a shutdown: whether this new version of the pod is a deletion that waits for its turn. */
+bool node_shutdown_defers(const struct pod_worker *worker, const struct doc *pod);
 
 /* Frees `*shutdown` and sets it to NULL. It may already be NULL. */
 void node_shutdown_destroy(struct node_shutdown **shutdown);

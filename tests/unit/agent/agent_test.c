@@ -436,7 +436,8 @@ static void a_shutdown_stops_pods_and_fails_those_that_do_not_restart(void **cmo
     make_pod("p2", "\"restartPolicy\":\"OnFailure\"," WEB);
     await_text(POD, "status.phase", "Running");
     await_text(POD "2", "status.phase", "Running");
-    assert_int_equal(agent_shut_down(rig.agent, false, on_shut_down, &done), ERR_OK);
+    assert_int_equal(
+        agent_shut_down(rig.agent, AGENT_SHUTDOWN_NORMAL, on_shut_down, &done), ERR_OK);
     posix_world_run_until(&rig.api.world, &done, 1);
     await_text(POD "2", "status.reason", "Terminated");
     await_text(POD, "status.containerStatuses.0.state.terminated.reason", "Error");

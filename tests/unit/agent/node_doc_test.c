@@ -60,7 +60,7 @@ static void a_node_says_what_it_has(void **cmocka_state)
 static void heartbeats_alone_are_no_difference(void **cmocka_state)
 {
     struct node_doc_facts later = facts;
-    struct doc first, second;
+    struct doc first, second, node = doc_object();
     struct arena arena;
     struct tree tree;
 
@@ -68,20 +68,22 @@ static void heartbeats_alone_are_no_difference(void **cmocka_state)
     arena_init(&arena, 1 << 20);
     tree_init(&tree, &arena);
     first = node_doc_status(&tree, &facts, NULL);
+    first.members[0].value.count--; /* The directive after the addresses. */
+    tree_set(&tree, &node, "status", first);
     later.wall_ms = 90000;
-    second = node_doc_status(&tree, &later, &first);
+    second = node_doc_status(&tree, &later, &node);
     assert_false(node_doc_differs(&second, &first));
     assert_text(&second, "conditions.3.lastTransitionTime", "1970-01-01T00:00:01Z");
     assert_text(&second, "conditions.3.lastHeartbeatTime", "1970-01-01T00:01:30Z");
     later.is_ready = false;
     later.unready_text = "no network";
-    second = node_doc_status(&tree, &later, &first);
+    second = node_doc_status(&tree, &later, &node);
     assert_true(node_doc_differs(&second, &first));
     assert_text(&second, "conditions.3.message", "no network");
     assert_text(&second, "conditions.3.lastTransitionTime", "1970-01-01T00:01:30Z");
     later = facts;
     later.pressure = &(struct pressure){.is_short = {[PRESSURE_DISK] = true}};
-    second = node_doc_status(&tree, &later, &first);
+    second = node_doc_status(&tree, &later, &node);
     assert_true(node_doc_differs(&second, &first));
     arena_deinit(&arena);
 }

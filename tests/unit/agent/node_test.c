@@ -43,6 +43,7 @@ static int teardown(void **cmocka_state)
 
 static int registrations;
 static uint64_t incarnation;
+static struct kubelet_flags flags;
 
 static void on_registered(void *data)
 {
@@ -89,6 +90,7 @@ static struct node *register_node(void)
         .address = "192.0.2.1",
         .incarnation = &incarnation,
         .host = &host,
+        .flags = &flags,
         .on_registered = on_registered};
     struct node *node;
 
@@ -127,6 +129,8 @@ static void a_node_is_kept_true_and_stays_deleted(void **cmocka_state)
     struct api_answer answer;
 
     (void)cmocka_state;
+    await_text(node, "status.conditions.3.message",
+        "waiting for a pod CIDR; if none is free, the Node has the event CIDRNotAvailable");
     await_text(node, "status.conditions.3.status", "False");
     node_set_ready(node, true, "");
     await_text(node, "status.conditions.3.status", "True");
@@ -188,9 +192,52 @@ static void a_node_stays_as_ready_as_it_was_until_its_new_agent_knows(void **cmo
     node_destroy(&node);
 }
 
+/* The agent has no watch here, so it writes from an outdated Node. */
+static void addresses_of_a_cloud_controller_survive_a_race(void **cmocka_state)
+{
+    struct api_answer before, answer;
+    struct node *node;
+
+    (void)cmocka_state;
+    flags = (struct kubelet_flags){.has_cloud_provider = true, .provider_id = "cloud://1"};
+    node = register_node();
+    await_text(NULL, "status.addresses.0.address", "192.0.2.1");
+    api_rig_request(&rig, "GET", NODE, "", bytes_of(NULL, 0), &before);
+    assert_true(text_is(api_answer_text(&before, "spec.providerID"), "cloud://1"));
+    api_answer_deinit(&before);
+    api_rig_request(&rig, "PATCH", NODE "/status", "Content-Type: application/merge-patch+json\r\n",
+        bytes_of_string(
+            "{\"status\":{\"addresses\":[{\"type\":\"ExternalIP\",\"address\":\"203.0.113.7\"}]}}"),
+        &answer);
+    assert_int_equal(answer.code, 200);
+    api_answer_deinit(&answer);
+    node_set_ready(node, true, "");
+    await_text(NULL, "status.conditions.3.status", "True");
+    assert_true(is_text(NULL, "status.addresses.0.address", "192.0.2.1"));
+    assert_true(is_text(NULL, "status.addresses.1.address", "203.0.113.7"));
+    node_destroy(&node);
+    flags = (struct kubelet_flags){0};
+}
+
+static void a_node_that_shuts_down_does_not_become_ready_again(void **cmocka_state)
+{
+    struct node *node = register_node();
+
+    (void)cmocka_state;
+    node_set_shutting_down(node, true);
+    node_set_ready(node, true, "");
+    assert_true(node_is_reporting(node));
+    await_text(node, "status.conditions.3.reason", "NodeShutdown");
+    node_destroy(&node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            addresses_of_a_cloud_controller_survive_a_race, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_node_that_shuts_down_does_not_become_ready_again, setup, teardown),
         cmocka_unit_test_setup_teardown(a_node_is_kept_true_and_stays_deleted, setup, teardown),
         cmocka_unit_test_setup_teardown(
             a_node_that_a_recovery_has_lost_comes_back, setup, teardown),

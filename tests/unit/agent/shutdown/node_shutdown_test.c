@@ -16,7 +16,7 @@ struct pod_worker {
     struct pod_life life;
     struct pod_life_container container;
     uint64_t grace_ms;
-    int told;
+    int told, caught_up;
 };
 
 static struct {
@@ -25,6 +25,7 @@ static struct {
     struct pod_worker pods[PODS_MAX];
     uint32_t count;
     struct node_shutdown *shutdown;
+    bool is_node_reporting;
     int done;
 } rig;
 
@@ -57,6 +58,18 @@ static struct pod_worker *next_pod(void *data, uint32_t *cursor)
     return *cursor < rig.count ? &rig.pods[(*cursor)++] : NULL;
 }
 
+static void on_pod_stopping(void *data, struct pod_worker *worker)
+{
+    (void)data;
+    worker->caught_up++;
+}
+
+static bool is_node_reporting(void *data)
+{
+    (void)data;
+    return rig.is_node_reporting;
+}
+
 static void on_done(void *data)
 {
     (void)data;
@@ -82,7 +95,11 @@ static struct pod_worker *add_pod(int priority, int grace_s)
 
 static int setup(void **cmocka_state)
 {
-    struct node_shutdown_options options = {.on_pod_wanted = next_pod, .on_done = on_done};
+    struct node_shutdown_options options = {.on_pod_wanted = next_pod,
+        .on_pod_stopping = on_pod_stopping,
+        .is_node_reporting = is_node_reporting,
+        .expects_deletions = true,
+        .on_done = on_done};
 
     (void)cmocka_state;
     memset(&rig, 0, sizeof rig);
@@ -127,4 +144,22 @@ TEST_WITH(a_long_grace_period_leaves_time_for_higher_priorities, setup, teardown
     add_pod(1, 30);
     posix_world_run_until(&rig.world, &low->told, 1);
     assert_in_range(low->grace_ms, NODE_SHUTDOWN_MAX_MS / 4, NODE_SHUTDOWN_MAX_MS / 2);
+}
+
+TEST_WITH(a_deletion_waits_for_the_turn_of_its_pod, setup, teardown)
+{
+    const struct doc deleted = wire_vector_json(
+        "{\"metadata\":{\"deletionTimestamp\":\"2026-01-01T00:00:00Z\"}}", &rig.arena);
+    struct pod_worker *low = add_pod(0, 30);
+    struct pod_worker *high = add_pod(1, 30);
+
+    posix_world_run_until(&rig.world, &low->caught_up, 1);
+    assert_false(node_shutdown_defers(low, &deleted));
+    assert_false(node_shutdown_defers(high, &high->doc));
+    assert_true(node_shutdown_defers(high, &deleted));
+    assert_int_equal(high->caught_up, 0);
+    high->spec.restart = POD_RESTART_NEVER;
+    assert_false(node_shutdown_defers(high, &deleted));
+    low->container.stage = CONTAINER_EXITED;
+    posix_world_run_until(&rig.world, &high->caught_up, 1);
 }

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The reason of a Node's Ready condition by which an agent that shuts down lets the node controller
+ * replace its pods. A kubelet does not use it, because it fails its pods itself.
+ */
+#ifndef SCHEMA_KUBELET_SHUTDOWN_REASON_H
+#define SCHEMA_KUBELET_SHUTDOWN_REASON_H
+
+#define SHUTDOWN_REASON "NodeShutdown"
+
+#endif
