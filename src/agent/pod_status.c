@@ -249,8 +249,9 @@ static struct doc container_status(struct writer *writer, uint32_t i)
     const struct pod_life_container *container = &writer->life->containers[i];
     const struct pod_spec_container *spec = &writer->spec->containers[i];
     struct tree *tree = writer->tree;
-    bool is_done_init = spec->is_init && !spec->is_sidecar &&
-                        container->stage == CONTAINER_EXITED && container->end.exit_code == 0;
+    bool is_ready = spec->is_init && !spec->is_sidecar
+                        ? pod_life_is_done(writer->spec, writer->life, i)
+                        : container->is_ready;
     struct doc doc = doc_object();
     struct doc id = id_of(tree, container->id);
     struct doc mounts = mounts_of(writer, i, &id);
@@ -258,8 +259,7 @@ static struct doc container_status(struct writer *writer, uint32_t i)
     tree_set(tree, &doc, "name", doc_string(spec->name));
     tree_set(tree, &doc, "state", state(writer, i));
     tree_set(tree, &doc, "lastState", last_state(writer, container));
-    tree_set(tree, &doc, "ready",
-        doc_bool((container->is_ready || is_done_init) && !spec->is_ephemeral));
+    tree_set(tree, &doc, "ready", doc_bool(is_ready && !spec->is_ephemeral));
     tree_set(tree, &doc, "restartCount", doc_int(restart_count(container)));
     tree_set(tree, &doc, "image",
         container->image[0] != '\0' ? doc_text(container->image) : doc_string(spec->image));
@@ -273,8 +273,7 @@ static struct doc container_status(struct writer *writer, uint32_t i)
         tree_set(tree, &doc, "volumeMounts", mounts);
     }
     if (!spec->is_ephemeral) {
-        tree_set(tree, &doc, "started",
-            doc_bool(spec->is_init && !spec->is_sidecar ? false : container->is_started));
+        tree_set(tree, &doc, "started", doc_bool(container->is_started));
     }
     if (writer->resize != NULL && !spec->is_ephemeral) {
         set_size(writer, &doc, i);

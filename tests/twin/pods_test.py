@@ -16,7 +16,7 @@ import sys
 
 from tests.e2e.server_group import expect
 from tests.programs import harness
-from tests.twin.pods import coverage, inputs, lab, runner, steps
+from tests.twin.pods import coverage, facts, inputs, lab, runner, steps
 
 
 def parse_options():
@@ -105,11 +105,16 @@ def main():
         failed = [(case, found[0]) for case, found in zip(cases, results) if found]
         print("%d of %d pods differ" % (len(failed), len(cases)),
               *(case["name"] for case, _ in failed))
+        theirs, ours = map(facts.of_node, nodes)
+        expect("node.runtimeHandlers.(default).features.recursiveReadOnlyMounts" in ours,
+               "the agent reports its default runtime handler")
+        node_lines = facts.differences(theirs, ours).values()
+        print("\n    ".join(["the Nodes: " + ("differ" if node_lines else "same"), *node_lines]))
         for case, fact in failed[:0 if options.reboot else options.shrink]:
             print("the smallest case for '%s':\n%s" % (
                 fact, json.dumps(runner.shrink_case(nodes, case, fact, options.patience))))
         cluster.expect_no_sanitizer_reports()
-    sys.exit(bool(failed))
+    sys.exit(bool(failed or node_lines))
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ INTENDED = [re.compile(pattern) for entry in yaml.safe_load((HERE / "intended.ya
             for pattern in entry["match"]]
 # Only the presence of these fields is compared.
 OPAQUE = {"containerID", "imageID", "startedAt", "finishedAt", "startTime", "lastTransitionTime"}
+NODE_OPAQUE = re.compile(r"\.(lastHeartbeatTime|bootID|containerRuntimeVersion|kubeletVersion)$")
 # Whether these events occur depends on timing.
 RACY_EVENTS = {"Unhealthy", "BackOff", "Killing", "FailedSync", "SandboxChanged", "NodeNotReady",
                "TaintManagerEviction"}
@@ -154,6 +155,23 @@ def collect(instance):
             (r"kube-api-access-\w+", "kube-api-access"), (r"/\.\.(?!data)\w[\w.]*", "/..VERSION")):
         text = re.sub(pattern, name, text)
     return dict(pair.split("\1", 1) for pair in text.split("\0"))
+
+
+def of_node(node):
+    """The facts of a Node's status."""
+    status = node.read()["status"]
+    status["runtimeHandlers"] = [{**one, "name": one.get("name") or "(default)"}
+                                 for one in status.get("runtimeHandlers", [])]
+    storage = status["allocatable"]["ephemeral-storage"]  # The agent rounds it down to KiB.
+    status["allocatable"]["ephemeral-storage"] = "%dMi" % (
+        int(storage.removesuffix("Ki")) >> (10 if storage.endswith("Ki") else 20))
+    found = {key: "set" if NODE_OPAQUE.search(key) else str(value)
+             for key, value in flatten(status, "node")}
+    found.update({"node.conditions.%s.message" % one["type"]: one["message"]
+                  for one in status["conditions"]})
+    return {"outcome": "registered", **{
+        key: value.replace(node.machine.address, "HOST").replace(node.name, "NODE")
+        for key, value in found.items()}}
 
 
 def differences(theirs, ours):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The intended differences between the nodes, in the format of ../intended.yaml. `match` has regular
 # expressions for lines "FACT | KUBELET | AGENT", in which "-" is an absent fact.
-# An entry with `version` comes from the peer's age, and has no row in the manual.
+# An entry with `version` or `setup` comes from the peer's age or from the test, and has no row in the manual.
 - case: The `lastState` of a container that has finished or is being deleted
   reckon: Kept
   reason: The kubelet loses it when it removes the earlier container
@@ -58,6 +58,17 @@
   reason: The agent sets up the network before it looks at its pods
   match:
   - '^reboot event pod NetworkNotReady \| Warning \| -$'
+- case: A Node's `status.images`
+  reckon: Not reported, so the scheduler does not prefer a node that has the image
+  reason: Each pull would add a change of the Node to the log
+  match:
+  - '^node\.images\.\S+ \| .* \| -$'
+- setup: The agent cannot reach the pod network of the kubelet
+  match:
+  - '^node\.conditions\.NetworkUnavailable\.\w+ \| - \|'
+- version: containerd 1.6 reports neither its runtime handlers nor its features
+  match:
+  - '^node\.(runtimeHandlers|features)\.\S+ \| - \|'
 - version: containerd 1.6 does not report a container's user
   match:
   - '^status\.\S+\.user\.linux\.\S+ \| - \|'

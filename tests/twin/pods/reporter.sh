@@ -61,13 +61,14 @@ postStart | preStop)
     for signal in TERM USR1; do
         trap "log signal $signal; pause; finish 0" $signal
     done
-    run=$(($(grep -c "^$TWIN_NAME start" /twin-out/journal) + 1))
+    run=$(($(grep -c "^$TWIN_NAME start$" /twin-out/journal) + 1))
     for port in $ports; do
         nc -ll -p "$port" -e /twin/http &>/dev/null &
     done
     log start
     echo $run >"$own.run"
     if [ -n "$is_init" ]; then
+        await test ! -e "$own.hold"
         report
         [ "$1 $run" != "fail 1" ] || finish 3
         finish 0

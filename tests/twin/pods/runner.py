@@ -60,6 +60,8 @@ def run(nodes, case, patience_s):
         return is_done and facts.outcome(pair[0]) == facts.outcome(pair[1])
 
     change = steps.CHANGES[case["change"]][0]
+    if steps.init_containers(spec):
+        take("initialize", steps.initialize)
     goes_on = take("start", steps.start) and take("start", steps.report)
     if goes_on and change and all(one["name"] in pair[0].running() for one in spec["containers"]):
         goes_on = take(case["change"], change) and take(case["change"], steps.report)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The steps of a case: start, one change, and deletion.
+"""The steps of a case: initialization, start, one change, and deletion.
 
 A step acts on an instance, and returns a function that tells when the node has done its part.
 """
@@ -42,8 +42,23 @@ def has_started(one):
     return True
 
 
+def init_containers(spec):
+    return [one["name"] for one in inputs.containers(spec) if is_init(spec, one)]
+
+
+def initialize(one):
+    """Start the pod, and hold it in its first init container."""
+    name = init_containers(one.spec)[0]
+    (one.prepare().out / (name + ".hold")).touch()
+    one.create()
+    return lambda: has_started(one) or name in one.running() and one.count(name, "start")
+
+
 def start(one):
-    one.prepare().create()
+    if one.pod is None:
+        one.prepare().create()
+    for path in one.out.glob("*.hold"):
+        path.unlink()
     return lambda: has_started(one)
 
 
