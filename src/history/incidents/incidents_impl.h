@@ -18,7 +18,8 @@
 #include "writer/view_rbac.h"
 
 #define INCIDENTS_SCRATCH_MAX (256u << 20)
-#define INCIDENTS_FLAP_MS 90000 /* The longest pause of a symptom that comes and goes. */
+#define INCIDENTS_FLAP_MS 90000     /* The longest pause of a symptom that comes and goes. */
+#define INCIDENTS_STARTUP_MS 120000 /* How long a new pod or a new node may take. */
 
 struct incident_time {
     uint64_t revision; /* 0 if it has not happened yet. */
@@ -31,6 +32,7 @@ struct incident {
     struct bytes key;      /* Encoded key of the object with the symptom. */
     struct bytes workload; /* Encoded key. */
     struct bytes template; /* Identifies a pod's template; empty for other objects. */
+    struct bytes node;     /* The node that an unschedulable pod got in the end; or empty. */
     struct symptom_report report;
     struct incident_time start, end;
     /* When the object `key` first showed the symptom. Unlike `start`, merging does not change
@@ -270,6 +272,9 @@ void incidents_merge(struct incident_search *search);
 
 /* incidents_stalled.c: add the Deployments that are available, but still wait for a pod. */
 void incidents_scan_stalled(struct incident_search *search);
+
+/* incidents_new_nodes.c: drop the short intervals in which a pod waits for a new node. */
+void incidents_drop_waits(struct incident_search *search);
 
 /* -- incidents_index.c ------------------------------------------------------------------------- */
 

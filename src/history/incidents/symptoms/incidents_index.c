@@ -9,6 +9,7 @@ static void collect(struct incident_search *search)
 
     incidents_scan(search);
     incidents_scan_stalled(search);
+    incidents_drop_waits(search);
     incidents_merge(search);
     list = incidents_list(search, &count);
     while (count-- > 0) {

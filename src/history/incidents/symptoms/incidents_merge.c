@@ -12,7 +12,6 @@
 enum {
     TRANSIENT_MS = 10000,
     UNAVAILABLE_MS = 30000,
-    STARTUP_MS = 120000,
     GAP_MS = 5000, /* Maximum gap between a failing pod and its failing replacement. */
     /* Maximum delay of a pod's symptom after the workload's; covers eviction from a failed node. */
     EVICTION_MS = 400000
@@ -22,9 +21,9 @@ uint64_t incidents_grace_ms(const struct incident *incident)
 {
     switch (incident->report.symptom) {
     case SYMPTOM_UNAVAILABLE:
-        return incident->is_planned ? STARTUP_MS : UNAVAILABLE_MS;
+        return incident->is_planned ? INCIDENTS_STARTUP_MS : UNAVAILABLE_MS;
     case SYMPTOM_NO_ENDPOINTS:
-        return incident->is_planned ? STARTUP_MS : TRANSIENT_MS;
+        return incident->is_planned ? INCIDENTS_STARTUP_MS : TRANSIENT_MS;
     case SYMPTOM_CREATE_FAILED:
     case SYMPTOM_UNSCHEDULABLE:
         return TRANSIENT_MS;

@@ -149,6 +149,9 @@ static void finish(struct scan *scan, struct incident *interval, const struct pa
         incidents_grace_ms(interval) > 0;
     if (interval->is_dropped) {
         object_release(&interval->latest);
+    } else if (interval->report.symptom == SYMPTOM_UNSCHEDULABLE && change->after != NULL) {
+        interval->node =
+            incidents_copy_text(scan->search, object_peek_text(change->after, "spec", "nodeName"));
     }
 }
 
