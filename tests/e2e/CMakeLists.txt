@@ -67,6 +67,7 @@ foreach(name past up streams debug mistakes lost_node cut_off slow_clients
 endforeach()
 e2e_test(no_warnings host/no_warnings)
 e2e_test(incidents incidents)
+e2e_test(mirror_logs mirror_logs)
 add_test(NAME e2e/outages COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/tests/outages/run.py
     $<TARGET_FILE:reckon> --settle 10 allow-policy-deleted password-half-rotated remote-flag)
 set_tests_properties(e2e/outages PROPERTIES LABELS e2e ${waits} SKIP_RETURN_CODE 77

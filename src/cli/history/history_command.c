@@ -302,10 +302,17 @@ static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
 static enum err query_with_logs(struct query_run *query_run, struct doc *out_answer)
 {
     struct tree tree = {.arena = &query_run->arena};
+    const struct kubectl_call source = {.kubeconfig = query_run->arguments->logs_from,
+        .context = query_run->arguments->logs_context};
     struct doc logs;
 
     TRY(query_into(query_run, tree.arena, out_answer));
-    logs = incident_logs_read(query_run->call, &tree, out_answer);
+    if (source.kubeconfig != NULL && !GET_BOOL(out_answer, IncidentsResult.mirror)) {
+        return error_set(
+            &query_run->error, ERR_INVALID, "--logs-from needs a mirror, and this is a cluster");
+    }
+    logs = incident_logs_read(
+        query_run->call, source.kubeconfig != NULL ? &source : NULL, &tree, out_answer);
     query_run->question.request.logs = incident_logs_encode(&logs, tree.arena);
     if (query_run->question.request.logs.size > 0) {
         TRY(query_into(query_run, tree.arena, out_answer));
@@ -316,7 +323,8 @@ static enum err query_with_logs(struct query_run *query_run, struct doc *out_ans
 
 static enum err query_cluster(struct query_run *query_run, struct doc *out_answer)
 {
-    if (query_run->question.verb == QUERY_INCIDENTS && query_run->call.data == NULL &&
+    if (query_run->question.verb == QUERY_INCIDENTS &&
+        (query_run->call.data == NULL || query_run->arguments->logs_from != NULL) &&
         query_run->question.request.to.size == 0) {
         return query_with_logs(query_run, out_answer);
     }
@@ -420,6 +428,9 @@ static enum err check_subject(const struct doc *answer, struct error *error)
 
 static enum err query_any(struct query_run *query_run, bool is_live, struct doc *out_answer)
 {
+    if (!is_live && query_run->arguments->logs_from != NULL) {
+        return error_set(&query_run->error, ERR_INVALID, "--logs-from needs a running mirror");
+    }
     return is_live ? query_cluster(query_run, out_answer)
                    : history_command_query_offline(query_run->arguments->data, &query_run->question,
                          &query_run->arena, out_answer, &query_run->error);

@@ -273,7 +273,7 @@ static void write_source(
 }
 
 /* Print the probe's error, the headline of a stack trace, and the last log lines that differ. */
-static void write_messages(struct history_printer *writing, const struct doc *item)
+static void write_messages(struct history_printer *writing, const struct doc *item, bool is_mirror)
 {
     const struct doc *log = GET(item, Incident.log), *lines = GET(log, IncidentLog.lines);
     struct bytes probe = GET_TEXT(item, Incident.probe), line;
@@ -293,7 +293,12 @@ static void write_messages(struct history_printer *writing, const struct doc *it
     for (uint32_t i = shown.count; i > 0; i--) {
         add_line(writing, i == shown.count ? "log:" : "", doc_bytes(&shown.elements[i - 1]));
     }
-    if (GET_BOOL(log, IncidentLog.unreadable)) {
+    if (log != NULL && is_mirror && writing->arguments->logs_from == NULL &&
+        writing->arguments->moment == NULL) {
+        add_line(writing, "note:",
+            bytes_of_string("a mirror has no container logs, which can change the diagnosis: to "
+                            "read them from its source, add --logs-from KUBECONFIG"));
+    } else if (GET_BOOL(log, IncidentLog.unreadable)) {
         add_line(writing, "note:",
             text_format(writing->tree.arena, "the log of pod/%.*s cannot be read",
                 TEXT_OF(GET_TEXT(log, IncidentLog.pod))));
@@ -398,7 +403,7 @@ static void write_incident(
     if (root != NULL && !doc_is_equal(root, through)) {
         add_line(writing, "root:", name_of(writing, item, root));
     }
-    write_messages(writing, item);
+    write_messages(writing, item, GET_BOOL(answer, IncidentsResult.mirror));
     write_cause(writing, item, GET_BOOL(answer, IncidentsResult.mirror));
     write_alternatives(writing, item);
     write_affected(writing, item);
@@ -468,6 +473,14 @@ enum exit_code run_incidents(const struct arguments *arguments)
         (arguments->operands_count == 0 || strchr(arguments->operands[0], '/') == NULL)) {
         (void)fputs(
             "reckon incidents: --failing-since requires TYPE/NAME, such as service/web\n", stderr);
+        return EXIT_CODE_USAGE;
+    }
+    if (arguments->logs_context != NULL && arguments->logs_from == NULL) {
+        (void)fputs("reckon incidents: --logs-context requires --logs-from\n", stderr);
+        return EXIT_CODE_USAGE;
+    }
+    if (arguments->logs_from != NULL && arguments->moment != NULL) {
+        (void)fputs("reckon incidents: --logs-from cannot be combined with --to\n", stderr);
         return EXIT_CODE_USAGE;
     }
     if (arguments->undo != NULL) {

@@ -1,10 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/history/incidents/incident_logs.h"
 
+#include <stdio.h>
+
 #include "api/http/url.h"
 #include "base/auto.h"
+#include "base/doc_json.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "base/utf8.h"
+#include "cli/output/word_wrap.h"
 #include "history/incidents/evidence/word_set.h"
 #include "schema/history/history_field.h"
 
@@ -20,38 +25,81 @@ static const char *escape(struct tree *tree, struct bytes text)
     return text.size > 0 ? (const char *)text.base : "";
 }
 
-static struct doc read_lines(
-    const struct kubectl_call *call, struct tree *tree, const struct doc *log)
+static const char *path_of(struct tree *tree, const struct doc *log, struct bytes rest)
 {
-    AUTO(buffer_deinit) struct buffer text = {.size_max = LOG_SIZE_MAX};
-    struct bytes path = text_format(tree->arena,
-        "/api/v1/namespaces/%s/pods/%s/log?container=%s&tailLines=%d&previous=%s",
+    const struct bytes path = text_format(tree->arena, "/api/v1/namespaces/%s/pods/%s%.*s",
         escape(tree, GET_TEXT(log, IncidentLog.namespace)),
-        escape(tree, GET_TEXT(log, IncidentLog.pod)),
-        escape(tree, GET_TEXT(log, IncidentLog.container)), LINES_READ,
-        GET_BOOL(log, IncidentLog.previous) ? "true" : "false");
-    const char *const words[] = {
-        "get", "--request-timeout=10s", "--raw", (const char *)path.base, NULL};
-    struct error error = {0};
+        escape(tree, GET_TEXT(log, IncidentLog.pod)), TEXT_OF(rest));
 
-    if (kubectl_call_read(call, words, &text, &error) != ERR_OK) {
-        return doc_null();
-    }
-    return incident_logs_excerpt(tree, buffer_bytes(&text));
+    return path.size > 0 ? (const char *)path.base : "";
 }
 
-struct doc incident_logs_read(struct kubectl_call call, struct tree *tree, const struct doc *answer)
+static enum err get(const struct kubectl_call *call, const char *path, struct buffer *out)
+{
+    const char *const words[] = {"get", "--request-timeout=10s", "--raw", path, NULL};
+    struct error error = {0};
+
+    return kubectl_call_read(call, words, out, &error);
+}
+
+static enum err read_lines(const struct kubectl_call *call, struct tree *tree,
+    const struct doc *log, struct doc *out_lines)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = LOG_SIZE_MAX};
+    const struct bytes rest = text_format(tree->arena, "/log?container=%s&tailLines=%d&previous=%s",
+        escape(tree, GET_TEXT(log, IncidentLog.container)), LINES_READ,
+        GET_BOOL(log, IncidentLog.previous) ? "true" : "false");
+
+    TRY(get(call, path_of(tree, log, rest), &text));
+    *out_lines = incident_logs_excerpt(tree, buffer_bytes(&text));
+    return ERR_OK;
+}
+
+/* Another cluster can have a pod of the same name, whose log would mislead the diagnosis. */
+static enum err check_source(const struct kubectl_call *mirror, const struct kubectl_call *source,
+    struct tree *tree, const struct doc *log)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = LOG_SIZE_MAX};
+    const char *path = path_of(tree, log, bytes_of_string(""));
+    struct doc recorded = doc_null(), live = doc_null();
+    struct error error = {0};
+
+    TRY(get(source, path, &text));
+    TRY(doc_json_decode(buffer_bytes(&text), tree->arena, &live, &error));
+    TRY(kubectl_call_raw(mirror, path, bytes_of(NULL, 0), tree->arena, &recorded, &error));
+    if (bytes_are_equal(GET_TEXT(&recorded, Pod.metadata.uid), GET_TEXT(&live, Pod.metadata.uid))) {
+        return ERR_OK;
+    }
+    word_wrap_print(stderr, "Warning: ",
+        text_format(tree->arena,
+            "the cluster of --logs-from has another pod/%.*s than the mirror: it is not the "
+            "mirror's source, or the pod has just been replaced",
+            TEXT_OF(GET_TEXT(log, IncidentLog.pod))),
+        WORD_WRAP_TEXT);
+    return ERR_CONFLICT;
+}
+
+struct doc incident_logs_read(struct kubectl_call call, const struct kubectl_call *source,
+    struct tree *tree, const struct doc *answer)
 {
     struct doc logs = doc_object();
+    enum err err = ERR_OK;
 
-    call.is_quiet = true;
+    call.is_quiet = source == NULL;
     FOR_EACH (item, GET_LIST(answer, IncidentsResult.items)) {
         const struct doc *log = GET(item, Incident.log);
+        struct doc lines = doc_null();
 
-        if (log != NULL && logs.count < INCIDENT_LOGS_MAX) {
-            tree_set_bytes(
-                tree, &logs, GET_TEXT(log, IncidentLog.key), read_lines(&call, tree, log));
+        if (log == NULL || logs.count == INCIDENT_LOGS_MAX) {
+            continue;
         }
+        if (err != ERR_UNAVAILABLE) { /* Do not wait for the same server again. */
+            err = source != NULL ? check_source(&call, source, tree, log) : ERR_OK;
+        }
+        if (err == ERR_OK) {
+            err = read_lines(source != NULL ? source : &call, tree, log, &lines);
+        }
+        tree_set_bytes(tree, &logs, GET_TEXT(log, IncidentLog.key), lines);
     }
     return logs;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads the last log lines of failing containers for `reckon incidents`. The client does this with
- * kubectl, so that the user's own permissions apply.
+ * kubectl, so that the user's own permissions apply. A server gets only hashes of their words, in
+ * the query string, which it does not store.
  *
  * Thread   one, which blocks.
  * Limit    INCIDENT_LOGS_MAX containers.
@@ -14,10 +15,11 @@
 
 #define INCIDENT_LOGS_MAX 8
 
-/* Read the logs that the answer names. The result maps the key of each to an array of lines, or to
- * null if it cannot be read. */
-struct doc incident_logs_read(
-    struct kubectl_call call, struct tree *tree, const struct doc *answer);
+/* Read the logs that the answer of `call` names. The result maps the key of each to an array of
+ * lines, or to null if it cannot be read. For a mirror, `source` is the cluster that has the logs,
+ * and the reasons for failures are printed. Otherwise it is NULL. */
+struct doc incident_logs_read(struct kubectl_call call, const struct kubectl_call *source,
+    struct tree *tree, const struct doc *answer);
 
 /* The query parameter "logs"; empty if none was read. */
 struct bytes incident_logs_encode(const struct doc *logs, struct arena *arena);
