@@ -65,6 +65,17 @@ metadata:
   annotations: {helm.sh/resource-policy: "{{ .Values.claim }}"}
 spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 {{ end }}
+{{ if .Values.migration }}---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: migrate
+  annotations: {helm.sh/hook: pre-upgrade}
+spec:
+  completions: 0
+  template:
+    spec: {restartPolicy: Never, containers: [{name: main, image: "test.example/migrate:1"}]}
+{{ end }}
 """
 LABELLED = """
 apiVersion: v1
@@ -154,10 +165,10 @@ class Team(User):
         self.await_sync()
         self.await_build(build, not disk)
 
-    def diagnose(self, release):
+    def diagnose(self, release, key=None):
         """The printed commands, each with its label."""
         def has_cause():
-            self.reckon("incidents", self.web)
+            self.reckon("incidents", key or self.web)
             self.output = "".join(part for part in self.output.split("\n\n") if "ongoing)" in part)
             return "cause:" in self.output
 
@@ -248,6 +259,52 @@ def edit_by_hand(team):
     team.follow_first("", "undo")
     expect("Helm" not in team.output, "no warning, because Helm agrees")
     team.await_build(2)
+
+
+def overwritten_hotfix(team):
+    """Both revisions have the selector that a person had corrected."""
+    node = team.cluster.client.get("/api/v1/nodes")["items"][0]["metadata"]["name"]
+    team.run("kubectl label node %s disk=hdd" % node)
+    team.upgrade(1, "tape")
+    team.cluster.patch(team.web, spec={"template": {"spec": {"nodeSelector": {"disk": "hdd"}}}})
+    team.wait(team.web, lambda one: one["status"].get("readyReplicas"))
+    yield
+    team.upgrade(1, "tape", "--force-conflicts")
+    commands = team.diagnose("helm/shop@2")
+    team.printed("(would not restore .*nodeSelector)")
+    expect(commands[0][0] == "undo", "no fix")
+    team.run("helm rollback shop 1 -n " + team.name)
+    expect(team.pod_spec()["nodeSelector"] == {"disk": "tape"}, "Helm does not restore the hotfix")
+    expect("fix" not in dict(team.diagnose("helm/shop@2")), "still no fix")
+    team.follow(*commands[0])
+    team.wait(team.web, lambda one: one["status"].get("readyReplicas"))
+
+
+def hook_that_migrates(team):
+    team.upgrade(1)
+    team.upgrade(2, "ssd", "--set migration=true")
+    yield
+    commands = dict(team.diagnose("helm/shop@2"))
+    team.printed("(note: .*the hook job/migrate has run)")
+    team.printed("(warning: .*the hook job/migrate has run)")
+    team.follow("fix", commands["fix"])
+    team.await_build(1)
+
+
+def release_of_flux(team):
+    """Neither an incident nor a revert advises what Flux would undo."""
+    labels = "labels: {helm.toolkit.fluxcd.io/name: shop, helm.toolkit.fluxcd.io/namespace: flux}, "
+    (team.chart / "templates/all.yaml").write_text(
+        TEMPLATE.replace("\nmetadata: {", "\nmetadata: {" + labels))
+    team.upgrade(1)
+    team.upgrade(2, "ssd")
+    yield
+    expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
+    team.printed("(Flux manages)")
+    team.reckon("revert helm/shop@2 --dry-run -n", team.name,
+                "--apply-to $KUBECONFIG" if team.cluster.mirror else "")
+    team.printed("(Flux manages this release)")
+    expect("helm rollback" not in team.output, "no command")
 
 
 def revert_by_name(team):
@@ -460,11 +517,32 @@ def argo_application_set(team):
     expect(team.await_sync() == "OutOfSync", "Argo CD has seen the undo")
 
 
+def argo_deleted_application(team):
+    """A default mirror knows no author of a deletion."""
+    team.commit(1)
+    team.cluster.create(team.application, spec=team.spec(SELF_HEAL),
+                        metadata={"finalizers": ["resources-finalizer.argocd.argoproj.io"]})
+    team.await_build(1)
+    service = team.create("Service", "web", spec={"type": "NodePort", "selector": {"app": "web"},
+                                                  "ports": [{"port": 80}]})
+    team.wait(team.key("Endpoints", "web"), lambda one: one and one.get("subsets"))
+    team.await_sync()
+    team.mark(service, team.application)
+    team.delete(team.application)
+    yield
+    commands = dict(team.diagnose("", service))
+    team.printed("(cause: +application.*/%s -n argocd deleted)" % team.name)
+    team.printed("(return only with its next sync)")
+    team.follow("undo", commands["undo"])
+    team.await_build(1)
+
+
 HELM = [two_bad_upgrades, failed_and_then_edited, pruned_revision, later_release_with_a_worker,
         undo_that_would_break, edit_by_hand, revert_by_name, helm_would_do_more, adopted_claim,
         worker_of_a_failed_revision, records_in_config_maps, revert_is_refused,
-        later_version_labels]
-ARGO_CD = [argo_merged_commit, argo_parameter, argo_manual_sync, argo_application_set]
+        later_version_labels, overwritten_hotfix, hook_that_migrates, release_of_flux]
+ARGO_CD = [argo_merged_commit, argo_parameter, argo_manual_sync, argo_application_set,
+           argo_deleted_application]
 
 
 def main(reckon, *words):

@@ -10,11 +10,13 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "history/query/query_deletion.h"
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_resource.h"
 
 enum {
     STEPS_MAX = 6,
@@ -22,7 +24,8 @@ enum {
     PROMPT_MS = 60000,
     AT_ONCE_MS = 20000,
     INPUTS_MAX = 32,
-    CHANGES_MAX = 64
+    CHANGES_MAX = 64,
+    TRACKER_CHANGES_MAX = 4096
 };
 
 /* Which changes of an input can lead to the write. */
@@ -43,8 +46,9 @@ struct step {
     bool is_creation;
     struct word_set values; /* The words that the write added. */
     struct rbac_user writer;
-    bool is_builtin; /* The writer is part of the control plane. */
-    bool is_unknown; /* A mirror knows only the writer's field manager. */
+    bool is_builtin;    /* The writer is part of the control plane. */
+    bool is_unknown;    /* A mirror knows only the writer's field manager. */
+    bool has_no_author; /* It does not even know that, as for a deletion. */
     uint64_t after;
     uint32_t inputs;
     /* The input that is being examined. */
@@ -77,6 +81,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
         step->is_builtin = header->causes.reactor.size > 0;
         step->is_unknown = text_begins(header->actor.method, MIRROR_BY_PREFIX) &&
                            !text_is(header->actor.method, MIRROR_BY_AUDIT);
+        step->has_no_author = text_is(header->actor.method, MIRROR_BY_NONE);
     }
     return ERR_CANCELED;
 }
@@ -92,6 +97,8 @@ static enum err on_write(void *data, const struct past_change *change)
     if (membership.role == RELEASE_MEMBER || membership.role == RELEASE_HOOK) {
         step->write->release = step->write->deployed = membership.release;
         step->write->deployed_key = step->write->key;
+        step->write->deployed_field = step->write->field;
+        step->write->is_hook = membership.role == RELEASE_HOOK;
     }
     step->object = object_ref(change->after != NULL ? change->after : change->before);
     step->is_creation = change->before == NULL;
@@ -380,6 +387,61 @@ static void examine_tracker(struct step *step, struct bytes tracker)
     }
 }
 
+struct cascade {
+    struct step *step;
+    struct bytes name; /* Of the tracker. */
+    uint32_t changes;
+};
+
+static enum err on_tracker_change(void *data, const struct past_change *change)
+{
+    struct cascade *cascade = data;
+    struct step *step = cascade->step;
+    struct tree work = {.arena = &step->arena};
+
+    if (change->before != NULL && (change->after == NULL || query_deletion_begins(change)) &&
+        bytes_are_equal(incidents_parts(change->key).name, cascade->name) &&
+        release_undo_cascades(&work, change->before, step->object)) {
+        TRY(on_input_change(step, change));
+    }
+    return step->best.revision == 0 && ++cascade->changes < TRACKER_CHANGES_MAX ? work.err
+                                                                                : ERR_CANCELED;
+}
+
+/* A deletion without an author has no permissions that could confirm the object's marks. The record
+ * of a deleted tracker confirms them instead. Returns the tracker if it is the cause; or empty. */
+static struct bytes examine_cascade(struct step *step)
+{
+    struct incident_search *search = step->search;
+    const struct bytes tracker =
+        release_undo_tracker(&search->tree, step->object, bytes_of_string("argocd"));
+    const struct object_key key = incidents_parts(tracker);
+    struct cascade cascade = {.step = step, .name = key.name};
+    struct past_walk walk = {.scope.key = tracker,
+        .after = step->after,
+        .to = step->write->first - 1,
+        .is_newest_first = true,
+        .on_change = on_tracker_change,
+        .data = &cascade};
+    AUTO(object_release) struct object *object = NULL;
+    struct object_key_range range;
+
+    if (tracker.size == 0 || registry_kind_of(search->query->types, &key) == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    /* Argo CD's marks omit its own namespace, so that part of the key may be wrong. */
+    object = incidents_get(search, tracker, step->after);
+    if (object == NULL &&
+        object_key_range_of(key.group, key.resource, VIEW_ALL_NAMESPACES, &range) == ERR_OK) {
+        walk.scope = (struct past_scope){.range = &range};
+    }
+    step->trigger = TRIGGER_DELETION;
+    step->relation = "the GitOps source of an object that it needs";
+    step->changes = 0;
+    incidents_walk(search, walk);
+    return step->best.key;
+}
+
 /* Returns the tracker of the written object if the writer may be the tool behind it; or empty. */
 static struct bytes examine_inputs(struct step *step)
 {
@@ -398,6 +460,12 @@ static struct bytes examine_inputs(struct step *step)
     tracker = find_tracker(step, is_tool);
     if (tracker.size > 0) {
         examine_tracker(step, tracker);
+        return tracker;
+    }
+    if (step->has_no_author && step->write->is_deletion && step->best.revision == 0) {
+        tracker = examine_cascade(step);
+    }
+    if (tracker.size > 0) {
         return tracker;
     }
     /* The input of a user or a deployment tool is outside the cluster. */
@@ -447,6 +515,7 @@ static bool step_back(
             step.best.last = cause->last;
             step.best.is_deletion = cause->is_deletion;
         }
+        step.best.is_cascade = step.best.is_deletion && bytes_are_equal(step.best.key, tracker);
         tree_append(&search->tree, effects, cause->item);
         *cause = step.best;
     }

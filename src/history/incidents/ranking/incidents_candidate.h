@@ -55,7 +55,8 @@ struct incident_candidate {
     const struct release *release; /* That of this change, once it is traced; or NULL. */
     /* That release, or else that of the nearest change to which this one led, and its object. */
     const struct release *deployed;
-    struct bytes deployed_key;
+    struct bytes deployed_key, deployed_field;
+    bool is_hook; /* That object is a hook of the release. */
     /* The equally likely changes that no pod has worked with, and that the user may see. */
     const struct incident_candidate *rivals;
     uint32_t rivals_count;
@@ -64,6 +65,7 @@ struct incident_candidate {
     bool needs_restart;   /* Running pods must restart to see the restored value. */
     bool needs_release;   /* The whole release must be undone, not just this object. */
     bool is_deletion;
+    bool is_cascade;  /* A GitOps tool deleted its objects together with this one. */
     bool is_denied;   /* The audit log has a request that is denied because of this change. */
     bool is_inferred; /* Only its time suggests that it led to the controller's change. */
     bool is_guess;    /* Only its time points to it, so no command may do lasting harm. */

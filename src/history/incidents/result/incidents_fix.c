@@ -5,6 +5,7 @@
 #include "base/auto.h"
 #include "base/shell_quote.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "history/rollback/execution/rollback_health.h"
 #include "schema/history/history_field.h"
 
@@ -50,15 +51,6 @@ static bool was_healthy(void *data, uint64_t revision)
                rollback_health_of(object, &search->scratch, &why) <= ROLLBACK_UNKNOWN);
 }
 
-static struct bytes name_of(struct incident_search *search, struct bytes key)
-{
-    const struct doc object = query_object(search->query, &search->tree, key);
-
-    return text_format(search->tree.arena, "%.*s/%.*s",
-        TEXT_OF(GET_TEXT(&object, HistoryObject.type)),
-        TEXT_OF(GET_TEXT(&object, HistoryObject.name)));
-}
-
 /* The object, if it is newer than the target. */
 static struct object *get_new(struct fixing *fixing, struct bytes key)
 {
@@ -89,7 +81,7 @@ static void refuse_guess(struct fixing *fixing, const char *verb, struct bytes k
     fixing->undo.command.size = 0;
     fixing->undo.note = text_format(fixing->search->tree.arena,
         "only its time points to the release, and reverting it would %s %.*s", verb,
-        TEXT_OF(name_of(fixing->search, key)));
+        TEXT_OF(incidents_name(fixing->search, key)));
 }
 
 /* The tool's way deletes what the reverted releases created. A workload of the faulty release goes
@@ -122,13 +114,13 @@ static void examine_new(struct fixing *fixing, struct bytes key, bool is_of_othe
         return;
     }
     if (is_workload && !is_of_other) {
-        undo->note = text_format(arena, "%.*s%sthis deletes %.*s", TEXT_OF(undo->note),
-            undo->note.size > 0 ? "; " : "", TEXT_OF(name_of(fixing->search, key)));
+        release_undo_note(&fixing->search->tree, undo,
+            text_format(arena, "this deletes %.*s", TEXT_OF(incidents_name(fixing->search, key))));
         return;
     }
     undo->command.size = 0;
     undo->note = text_format(arena, "reverting the release would delete %.*s, which is in use",
-        TEXT_OF(name_of(fixing->search, key)));
+        TEXT_OF(incidents_name(fixing->search, key)));
 }
 
 /* It also deletes an older object that the reverted releases took over. */
@@ -166,7 +158,7 @@ static void examine_updated(struct fixing *fixing, struct bytes key)
     undo->command.size = 0;
     undo->note = text_format(search->tree.arena,
         "reverting the release would delete %.*s, which existed before the release took it over",
-        TEXT_OF(name_of(search, key)));
+        TEXT_OF(incidents_name(search, key)));
 }
 
 static void examine_deletions(struct fixing *fixing)
@@ -208,7 +200,7 @@ static bool reverts(struct fixing *fixing, const struct incident_candidate *chan
             search, release_finder_changes(&search->finder, fixing->undo.releases[i], &changes));
         for (uint32_t j = 0; j < changes.count; j++) {
             if (changes.items[j].revision == change->revision) {
-                return true;
+                return changes.items[j].role == RELEASE_MEMBER || !fixing->undo.is_synchronous;
             }
         }
     }
@@ -225,6 +217,35 @@ static void note_rivals(struct fixing *fixing)
             fixing->undo.note =
                 incidents_note_rival(fixing->search, fixing->undo.note, rival, false);
         }
+    }
+}
+
+static void note_hooks(struct fixing *fixing)
+{
+    for (uint32_t i = 0; i < fixing->undo.count; i++) {
+        const struct bytes warning =
+            incidents_hook_warning(fixing->search, fixing->undo.releases[i]);
+
+        if (warning.size > 0) {
+            release_undo_note(&fixing->search->tree, &fixing->undo, warning);
+            return;
+        }
+    }
+}
+
+/* An operator or Terraform can use Helm as a library, and has its own idea of the release. */
+static void note_program(struct fixing *fixing)
+{
+    const struct incident_candidate *cause = fixing->cause;
+    const struct bytes with = GET_TEXT(&cause->item, IncidentCause.who.with);
+    struct tree *tree = &fixing->search->tree;
+
+    if (cause->release != NULL && cause->release->tool == GITOPS_HELM && with.size > 0 &&
+        !text_is_alike(with, "helm")) {
+        release_undo_note(tree, &fixing->undo,
+            text_format(tree->arena,
+                "%.*s made this release, and may repeat it unless you also revert it there",
+                TEXT_OF(with)));
     }
 }
 
@@ -246,15 +267,22 @@ static void delete_new_cause(struct fixing *fixing, struct bytes key)
     const struct bytes namespace = incidents_parts(key).namespace;
     struct arena *arena = fixing->search->tree.arena;
 
-    if (object != NULL && !is_pruned(fixing, object) && !is_in_use(fixing, object)) {
+    if (object == NULL || is_pruned(fixing, object)) {
+        return;
+    }
+    if (is_in_use(fixing, object)) {
+        release_undo_note(&fixing->search->tree, &fixing->undo,
+            text_format(arena, "this leaves %.*s, which is new and in use",
+                TEXT_OF(incidents_name(fixing->search, key))));
+    } else {
         add_step(fixing, text_format(arena, "kubectl delete %.*s%s%.*s",
-                             TEXT_OF(shell_quote(name_of(fixing->search, key), arena)),
+                             TEXT_OF(shell_quote(incidents_name(fixing->search, key), arena)),
                              namespace.size > 0 ? " -n " : "", TEXT_OF(namespace)));
     }
 }
 
 void incidents_offer_fix(struct incident_search *search, const struct incident *origin,
-    const struct doc *failing, struct doc *release)
+    const struct doc *failing, bool has_undo, struct doc *release)
 {
     const struct incident_candidate *cause = &origin->diagnosis->cause;
     struct fixing fixing = {
@@ -274,11 +302,16 @@ void incidents_offer_fix(struct incident_search *search, const struct incident *
     if (undo->command.size > 0) {
         examine_deletions(&fixing);
     }
+    if (undo->command.size > 0) {
+        incidents_check_fix(search, cause, has_undo, &fixing.undo);
+    }
     if (undo->command.size == 0) {
         SET_TEXT(tree, release, IncidentRelease.noFix, undo->note);
         return;
     }
     note_rivals(&fixing);
+    note_hooks(&fixing);
+    note_program(&fixing);
     delete_new_cause(&fixing, cause->deployed_key);
     add_step(&fixing, incidents_plan_restart(search, origin, failing, undo->target));
     SET_FIELD(tree, &fix, IncidentFix.command, doc_string(undo->command));

@@ -50,9 +50,19 @@ void incidents_offer_undo(struct incident_search *search, const struct incident 
 struct bytes incidents_plan_restart(struct incident_search *search, const struct incident *origin,
     const struct doc *failing, uint64_t target);
 
-/* incidents_fix.c: set "fix" or "noFix" in the description of the cause's `deployed` release. */
+/* incidents_fix.c: set "fix" or "noFix" in the description of the cause's `deployed` release.
+ * `has_undo` says that reckon's own undo is offered. */
 void incidents_offer_fix(struct incident_search *search, const struct incident *origin,
-    const struct doc *failing, struct doc *release);
+    const struct doc *failing, bool has_undo, struct doc *release);
+
+/* incidents_fix_effect.c: remove the tool's command unless it restores what is blamed, and note
+ * why. One that only may fail stays if there is no other undo, or if it corrects the source,
+ * without which no undo lasts. Resets `scratch`. */
+void incidents_check_fix(struct incident_search *search, const struct incident_candidate *cause,
+    bool has_undo, struct release_undo *undo);
+
+/* A warning if the release has run a hook, whose work no undo reverts; else empty. */
+struct bytes incidents_hook_warning(struct incident_search *search, const struct release *release);
 
 /* incidents_harm.c: why an undo must not take this step; NULL if it may. Resets `scratch`. */
 const char *incidents_find_harm(struct incident_search *search,
@@ -80,6 +90,9 @@ struct incident_range {
 bool incidents_has_other_change(struct incident_search *search,
     const struct incident_candidate *cause, struct bytes key, struct incident_range range,
     struct incident_range expected);
+
+/* "TYPE/NAME". */
+struct bytes incidents_name(struct incident_search *search, struct bytes key);
 
 /* `note`, followed by whether a command reverts the rival. */
 struct bytes incidents_note_rival(struct incident_search *search, struct bytes note,

@@ -104,14 +104,20 @@ bool incidents_has_other_change(struct incident_search *search,
     return check.has_other;
 }
 
+struct bytes incidents_name(struct incident_search *search, struct bytes key)
+{
+    const struct doc object = query_object(search->query, &search->tree, key);
+
+    return text_format(search->tree.arena, "%.*s/%.*s",
+        TEXT_OF(GET_TEXT(&object, HistoryObject.type)),
+        TEXT_OF(GET_TEXT(&object, HistoryObject.name)));
+}
+
 struct bytes incidents_note_rival(struct incident_search *search, struct bytes note,
     const struct incident_candidate *rival, bool is_reverted)
 {
-    const struct doc object = query_object(search->query, &search->tree, rival->key);
-
     return text_format(search->tree.arena,
-        "%.*s%sthis %s the change of %.*s/%.*s at revision %llu, which is as likely", TEXT_OF(note),
+        "%.*s%sthis %s the change of %.*s at revision %llu, which is as likely", TEXT_OF(note),
         note.size > 0 ? "; " : "", is_reverted ? "also reverts" : "leaves",
-        TEXT_OF(GET_TEXT(&object, HistoryObject.type)),
-        TEXT_OF(GET_TEXT(&object, HistoryObject.name)), (unsigned long long)rival->revision);
+        TEXT_OF(incidents_name(search, rival->key)), (unsigned long long)rival->revision);
 }

@@ -605,6 +605,10 @@ static const char *find_warning(const struct undo *undo)
     const bool is_program = is_account || gitops_tracking_is_deploy_tool(with) ||
                             gitops_tracking_is_deploy_tool(GET_TEXT(who, Author.user));
 
+    if (cause->is_deletion && cause->is_cascade && !HAS(&cause->item, IncidentCause.gitops)) {
+        return "its objects return only with its next sync, and without the data of deleted "
+               "volumes";
+    }
     /* Somebody changed what a tool is to deploy, and the tool follows the undo as well. */
     if (cause->deployed != NULL && cause->release == NULL &&
         !HAS(&cause->item, IncidentCause.gitops)) {
@@ -630,6 +634,18 @@ static const char *find_warning(const struct undo *undo)
     return is_account
                ? "a program made this change, and may make it again: correct it at its source"
                : NULL;
+}
+
+static struct bytes join_warnings(const struct undo *undo)
+{
+    const char *first = find_warning(undo);
+    const struct release *release = undo->failing->count > 0 ? undo->cause->deployed : NULL;
+    const struct bytes hook =
+        release != NULL ? incidents_hook_warning(undo->search, release) : bytes_of(NULL, 0);
+
+    return first == NULL ? hook
+                         : text_format(undo->search->tree.arena, "%s%s%.*s", first,
+                               hook.size > 0 ? "; " : "", TEXT_OF(hook));
 }
 
 static struct doc plan_undo(struct undo *undo, const struct incident *origin, struct doc *item)
@@ -712,7 +728,7 @@ static void name_release(struct incident_search *search, const struct incident *
             cause->deployed, is_elsewhere ? RELEASE_QUALIFIED : RELEASE_SHORT, tree->arena)));
     SET_FIELD(tree, &release, IncidentRelease.record, record);
     if (is_urgent) {
-        incidents_offer_fix(search, origin, failing, &release);
+        incidents_offer_fix(search, origin, failing, HAS(item, Incident.cause.undo), &release);
     }
     SET_FIELD(tree, item, Incident.release, release);
 }
@@ -725,7 +741,6 @@ void incidents_offer_undo(struct incident_search *search, const struct incident 
     bool is_in_effect = incidents_is_in_effect(search, cause, search->request->to.revision);
     struct undo undo = {.search = search, .cause = cause, .failing = failing};
     struct doc change = tree_shallow(tree, &cause->item), offer = doc_null(), then = doc_null();
-    const char *warning;
 
     undo.is_checked = search->checks[failing->count > 0]++ < CHECKED_MAX;
     if (incidents_kind(cause->key) != KIND_NODE) {
@@ -751,9 +766,8 @@ void incidents_offer_undo(struct incident_search *search, const struct incident 
     } else {
         SET_FIELD(tree, &change, IncidentCause.noUndo, explain_no_undo(&undo, is_in_effect));
     }
-    warning = is_in_effect ? find_warning(&undo) : NULL;
-    if (warning != NULL) {
-        SET_FIELD(tree, &change, IncidentCause.warning, doc_text(warning));
+    if (is_in_effect) {
+        SET_TEXT(tree, &change, IncidentCause.warning, join_warnings(&undo));
     }
     SET_FIELD(tree, item, Incident.cause, change);
     if (cause->deployed != NULL) {

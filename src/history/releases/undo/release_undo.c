@@ -2,6 +2,8 @@
 /* Finds the last release that worked, which need not be the one before. */
 #include "history/releases/undo/release_undo_impl.h"
 
+#include "base/text_match.h"
+
 enum { EARLIER_MAX = RELEASE_UNDO_RELEASES_MAX / 2 };
 
 static bool has_changed(const struct release_undo_request *request, const struct release *release)
@@ -68,7 +70,7 @@ static void add_failed(const struct release_undo_request *request, struct releas
 
 struct release_undo release_undo_find(const struct release_undo_request *request)
 {
-    const struct release *release = request->release, *oldest;
+    const struct release *release = request->release, *oldest, *good;
     struct release_undo undo = {.settings.tool = release->tool, .releases = {release}, .count = 1};
 
     if (release->tool == GITOPS_NONE) {
@@ -83,6 +85,8 @@ struct release_undo release_undo_find(const struct release_undo_request *request
     oldest = undo.releases[undo.count - 1];
     add_failed(request, &undo);
     undo.target = undo.releases[undo.count - 1]->first - 1;
+    good = release_undo_at(&request->reader, release, undo.target);
+    undo.deployed = good != NULL ? good->last : 0;
     if (release->tool == GITOPS_HELM) {
         release_undo_helm(request, oldest, &undo);
     } else if (release->tool == GITOPS_ARGO_CD) {
@@ -91,6 +95,29 @@ struct release_undo release_undo_find(const struct release_undo_request *request
         release_undo_flux(request, oldest, &undo);
     }
     return undo;
+}
+
+bool release_undo_runs_hook(
+    struct tree *tree, const struct release_undo *undo, const struct object *hook)
+{
+    struct doc annotations;
+
+    /* `argocd app rollback` syncs without hooks (argo-cd, Rollback() in
+     * server/application/application.go). The sync of a commit or a source runs them. */
+    if (undo->settings.tool != GITOPS_HELM) {
+        return !undo->is_synchronous;
+    }
+    /* Helm runs only the target's pre-rollback and post-rollback hooks (helm,
+     * pkg/action/rollback.go). */
+    annotations = release_undo_peek(tree, hook, "metadata", "annotations");
+    return text_contains(tree_text(&annotations, "helm.sh/hook"), "-rollback");
+}
+
+void release_undo_note(struct tree *tree, struct release_undo *undo, struct bytes text)
+{
+    undo->note = undo->note.size == 0
+                     ? text
+                     : text_format(tree->arena, "%.*s; %.*s", TEXT_OF(undo->note), TEXT_OF(text));
 }
 
 uint64_t release_undo_previous(const struct release_reader *reader, const struct release *release)

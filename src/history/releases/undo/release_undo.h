@@ -41,6 +41,9 @@ struct release_undo {
     /* Whether the tool then deletes new objects, for gitops_tracking_why_kept(). */
     struct gitops_release settings;
     uint64_t target; /* The revision of the state that it returns to. */
+    /* The revision at which the objects last agreed with the tool in that state; 0 if it is not
+     * retained. */
+    uint64_t deployed;
     /* What it reverts, newest first. The first `later` of them followed the request's release.
      * The last `failed` did not succeed, but are not to blame. */
     const struct release *releases[RELEASE_UNDO_RELEASES_MAX];
@@ -49,6 +52,13 @@ struct release_undo {
 
 /* Find the tool's command that returns to the last release that worked. */
 struct release_undo release_undo_find(const struct release_undo_request *request);
+
+/* Whether that command runs a hook again. `hook` is its version at the target, or NULL. */
+bool release_undo_runs_hook(
+    struct tree *tree, const struct release_undo *undo, const struct object *hook);
+
+/* Append a sentence to the note. */
+void release_undo_note(struct tree *tree, struct release_undo *undo, struct bytes text);
 
 /* The revision at which the release before this one began; 0 if none is known. */
 uint64_t release_undo_previous(const struct release_reader *reader, const struct release *release);
@@ -59,6 +69,10 @@ uint64_t release_undo_previous(const struct release_reader *reader, const struct
  * `writer` is the user who wrote it, or empty. */
 struct bytes release_undo_tracker(
     struct tree *tree, const struct object *object, struct bytes writer);
+
+/* The name of the GitOps tool that applies an object of a Helm release, and so would undo a
+ * `helm rollback`; NULL if there is none. */
+const char *release_undo_overruler(struct tree *tree, const struct object *object);
 
 /* Whether the field of such a tracker decides what it applies, as opposed to when. */
 bool release_undo_is_input(struct bytes path);
@@ -71,6 +85,13 @@ struct release_suspension {
 
 struct release_suspension release_undo_suspend(
     const struct release_reader *reader, struct bytes tracker);
+
+/* -- release_undo_cascade.c -------------------------------------------------------------------- */
+
+/* Whether deleting `tracker` makes its tool delete `object`, which has its marks. The tracker must
+ * list the object. If it has no list, the tool must be one of the object's field managers. */
+bool release_undo_cascades(
+    struct tree *tree, const struct object *tracker, const struct object *object);
 
 /* -- release_undo_belief.c --------------------------------------------------------------------- */
 

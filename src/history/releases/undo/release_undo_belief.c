@@ -143,8 +143,8 @@ static bool is_idle(struct helm_records then, struct helm_records after)
                release_helm_record_of(after.latest).status);
 }
 
-static struct release_belief belief_of_helm(
-    struct tree *tree, const struct release_views *views, const struct object_key *release)
+static struct release_belief belief_of_helm(struct tree *tree, const struct release_views *views,
+    const struct object_key *release, const char *overruler)
 {
     const struct bytes none = {0}, name = release->name;
     const struct helm_records then = read_records(views->then, release->namespace, name, none);
@@ -165,6 +165,12 @@ static struct release_belief belief_of_helm(
         "Helm still has revision %llu of %.*s as deployed, so its next upgrade can repeat the "
         "change",
         (unsigned long long)number_of(now.deployed), TEXT_OF(name));
+    if (overruler != NULL) {
+        return (struct release_belief){
+            now.deployed, text_format(tree->arena,
+                              "%.*s; %s manages this release, and would undo a rollback by Helm",
+                              TEXT_OF(text), overruler)};
+    }
     /* `helm rollback` restores all objects, undoes later and failed revisions, and deletes what
      * they added. */
     if (views->is_whole && number_of(after.latest) == number_of(now.latest) &&
@@ -220,7 +226,7 @@ struct release_belief release_undo_belief(
     const struct object_key owner = release_undo_decode(release_undo_owner(tree, object));
 
     if (text_is(owner.resource, "helm")) {
-        return belief_of_helm(tree, views, &owner);
+        return belief_of_helm(tree, views, &owner, release_undo_overruler(tree, object));
     }
     return text_is(owner.resource, "applications") || text_is(owner.resource, "kustomizations")
                ? belief_of_tracker(tree, views, &owner)

@@ -125,11 +125,12 @@ static struct bytes application_name(
 }
 
 /* Commits that change nothing in the Application cause no sync, and are not to be reverted. Only
- * its status tells how far they went. */
-static struct bytes last_good_commit(const struct release_undo_request *request, uint64_t revision,
-    uint32_t source, struct bytes bad)
+ * its status tells how far they went. They can also have adopted a hotfix. */
+static struct bytes last_good_commit(const struct release_undo_request *request,
+    struct release_undo *undo, uint32_t source, struct bytes bad)
 {
     const struct release_reader *reader = &request->reader;
+    uint64_t revision = undo->target;
 
     for (int i = 0; i < VERSIONS_MAX; i++) {
         AUTO(object_release)
@@ -141,6 +142,7 @@ static struct bytes last_good_commit(const struct release_undo_request *request,
         }
         if (text_is(tree_text(&sync, "status"), "Synced") &&
             !bytes_are_equal(revision_of(&sync, source), bad)) {
+            undo->deployed = object_revision(object);
             return revision_of(&sync, source);
         }
         revision = object_revision(object) - 1;
@@ -284,7 +286,7 @@ static void undo_automated(const struct release_undo_request *request, const str
            bytes_are_equal(revision_of(good, source), revision_of(bad, source))) {
         source++;
     }
-    commit = last_good_commit(request, undo->target, source, revision_of(bad, source));
+    commit = last_good_commit(request, undo, source, revision_of(bad, source));
     revert_commits(tree, request->release, commit.size > 0 ? commit : revision_of(good, source),
         revision_of(bad, source), find_paths(tree, bad, revision_of(bad, source)), undo);
 }

@@ -97,20 +97,16 @@ static bool has_record(const struct release_undo_request *request, struct bytes 
     return record != NULL;
 }
 
-/* Flux's helm-controller would upgrade the release again.
- * See helm-controller internal/reconcile/atomic_release.go, ReleaseStatusUnmanaged. */
-static bool has_controller(const struct release_undo_request *request)
+static const char *find_overruler(const struct release_undo_request *request)
 {
     const struct release_reader *reader = &request->reader;
     AUTO(object_release) struct object *object = NULL;
-    struct bytes name;
 
     object = reader->get(reader->data, request->cause, reader->now);
     if (object == NULL) {
         object = reader->get(reader->data, request->cause, request->release->first - 1);
     }
-    return object != NULL &&
-           object_peek_label(object, bytes_of_string("helm.toolkit.fluxcd.io/name"), &name);
+    return release_undo_overruler(reader->tree, object);
 }
 
 static void add_notes(struct tree *tree, const struct release *release, struct release_undo *undo)
@@ -154,12 +150,15 @@ void release_undo_helm(const struct release_undo_request *request, const struct 
 {
     const struct release *release = request->release;
     struct tree *tree = request->reader.tree;
+    const char *overruler = find_overruler(request);
     bool forces;
 
     undo->settings.prunes = true;
-    if (has_controller(request)) {
-        undo->note = bytes_of_string(
-            "Flux manages this Helm release: revert the change of its HelmRelease or its chart");
+    if (overruler != NULL) {
+        undo->note = text_format(tree->arena,
+            "%s manages this Helm release, and would undo a rollback by Helm: revert the change at "
+            "its source",
+            overruler);
         return;
     }
     if (oldest->previous.size == 0) {

@@ -118,13 +118,4 @@ static inline bool release_undo_add_later(
     return true;
 }
 
-/* Append a sentence to the note. */
-static inline void release_undo_note(
-    struct tree *tree, struct release_undo *undo, struct bytes text)
-{
-    undo->note = undo->note.size == 0
-                     ? text
-                     : text_format(tree->arena, "%.*s; %.*s", TEXT_OF(undo->note), TEXT_OF(text));
-}
-
 #endif

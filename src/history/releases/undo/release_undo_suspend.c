@@ -35,6 +35,21 @@ struct bytes release_undo_tracker(
     return release_undo_encode(tree, &key);
 }
 
+/* Flux's helm-controller would upgrade the release again (internal/reconcile/atomic_release.go,
+ * ReleaseStatusUnmanaged). Argo CD and kustomize-controller restore their own manifests (argo-cd,
+ * docs/user-guide/auto_sync.md, "Automatic Self-Healing"; kustomize-controller,
+ * docs/spec/v1/kustomizations.md, "Interval"). */
+const char *release_undo_overruler(struct tree *tree, const struct object *object)
+{
+    const struct doc annotations = release_undo_peek(tree, object, "metadata", "annotations");
+    const struct doc labels = release_undo_peek(tree, object, "metadata", "labels");
+    struct object_key key;
+    const struct gitops_source *source =
+        gitops_tracking_find(&labels, &annotations, bytes_of(NULL, 0), &key);
+
+    return source != NULL ? source->tool : NULL;
+}
+
 bool release_undo_is_input(struct bytes path)
 {
     static const char *const others[] = {"spec.syncPolicy", "spec.revisionHistoryLimit",

@@ -182,7 +182,8 @@ TEST_WITH(the_fix_of_a_release_says_what_it_leaves, setup_db, teardown)
 {
     const struct doc *item;
 
-    (void)put_db(HELM_MARKS, "db:1.0", 1);
+    put_helm_record(1, "pending-install");
+    (void)put_db(HELM_MARKS, "db:1.0.1", 1);
     put_helm_record(1, "deployed");
     work();
     (void)put_settings(&db, "MODE: fast, POOL_SIZE: 20x");

@@ -107,7 +107,7 @@ RIG_TEST(helm_returns_to_the_last_revision_that_worked)
     yaml_doc_assert_text(find("helm/shop@2", second), " |  | Helm no longer has revision 1");
 }
 
-RIG_TEST(a_helm_release_of_flux_is_not_rolled_back)
+RIG_TEST(a_helm_release_of_a_gitops_tool_is_not_rolled_back)
 {
     uint64_t change;
 
@@ -116,6 +116,9 @@ RIG_TEST(a_helm_release_of_flux_is_not_rolled_back)
     (void)release_rig_put(
         "configmaps/prod/a", "metadata: {labels: {helm.toolkit.fluxcd.io/name: shop}}");
     yaml_doc_assert_text(find("helm/shop@2", change), " |  | Flux manages");
+    (void)release_rig_put(
+        "configmaps/prod/a", "metadata: {annotations: {argocd.argoproj.io/tracking-id: 'shop:x'}}");
+    yaml_doc_assert_text(find("helm/shop@2", change), " |  | Argo CD manages");
 }
 
 /* -- Argo CD ----------------------------------------------------------------------------------- */
@@ -233,6 +236,54 @@ RIG_TEST(an_object_that_lacked_the_marks_is_adopted)
 
         assert_true(is_adopted(cases[i].tool, "data: {v: a}", marked));
         assert_false(is_adopted(cases[i].tool, FORMAT("%s, data: {v: b}", marked), marked));
+    }
+}
+
+/* -- Cascading deletion ------------------------------------------------------------------------ */
+
+static bool cascades(const char *key, const char *yaml, const char *manager)
+{
+    AUTO(object_release)
+    struct object *tracker = get(NULL, encode(key), release_rig_put(key, yaml));
+    AUTO(object_release)
+    struct object *object = get(NULL, encode("configmaps/prod/a"),
+        release_rig_put(
+            "configmaps/prod/a", FORMAT("metadata: {managedFields: [{manager: %s}]}", manager)));
+
+    return release_undo_cascades(yaml_doc_tree(), tracker, object);
+}
+
+RIG_TEST(a_deletion_cascades_to_what_the_record_lists)
+{
+#define FINALIZER "metadata: {finalizers: [resources-finalizer.argocd.argoproj.io/background]}"
+#define KUSTOMIZATION "kustomizations.kustomize.toolkit.fluxcd.io/flux-system/shop"
+#define INVENTORY(id) ", status: {inventory: {entries: [{id: " id "}]}}"
+    static const struct {
+        const char *key, *yaml, *manager;
+        bool cascades;
+    } cases[] = {
+        {APPLICATION "shop", FINALIZER ", status: {resources: [{namespace: prod, name: a}]}", "x",
+            true},
+        {APPLICATION "shop", "status: {resources: [{namespace: prod, name: a}]}", "x", false},
+        {APPLICATION "shop", FINALIZER ", status: {resources: [{namespace: test, name: a}]}",
+            "argocd-controller", false},
+        {APPLICATION "shop", FINALIZER ", status: {resources: [{namespace: prod, name: b}]}", "x",
+            false},
+        {APPLICATION "shop", FINALIZER, "argocd-controller", true},
+        {APPLICATION "shop", FINALIZER, "x", false},
+        {KUSTOMIZATION, "spec: {prune: true}" INVENTORY("prod_a__ConfigMap"), "x", true},
+        {KUSTOMIZATION, "spec: {prune: true}" INVENTORY("prod_a_apps_Deployment"), "x", false},
+        {KUSTOMIZATION, "spec: {prune: true}" INVENTORY("prod"), "x", false},
+        {KUSTOMIZATION, "spec: {prune: false}" INVENTORY("prod_a__ConfigMap"), "x", false},
+        {KUSTOMIZATION, "spec: {deletionPolicy: Delete}" INVENTORY("prod_a__ConfigMap"), "x", true},
+        {KUSTOMIZATION,
+            "spec: {prune: true, deletionPolicy: Orphan}" INVENTORY("prod_a__ConfigMap"), "x",
+            false},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_int_equal(
+            cascades(cases[i].key, cases[i].yaml, cases[i].manager), cases[i].cascades);
     }
 }
 

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which objects Argo CD and Flux delete together with an Application or a Kustomization. */
+#include "history/releases/undo/release_undo_impl.h"
+
+#include "schema/field/field.h"
+
+static bool deletes_objects(struct tree *tree, enum gitops_tool tool, const struct object *tracker)
+{
+    struct doc finalizers, spec;
+    struct bytes policy;
+
+    /* argo-cd, docs/user-guide/app_deletion.md, "About The Deletion Finalizer". */
+    if (tool == GITOPS_ARGO_CD) {
+        finalizers = release_peek(tree, tracker, "metadata", "finalizers");
+        FOR_EACH (finalizer, &finalizers) {
+            if (finalizer->type == DOC_STRING &&
+                text_begins(doc_bytes(finalizer), "resources-finalizer.argocd.argoproj.io")) {
+                return true;
+            }
+        }
+        return false;
+    }
+    /* kustomize-controller, docs/spec/v1/kustomizations.md, "Deletion policy". */
+    spec = release_peek(tree, tracker, "spec", NULL);
+    policy = tree_text(&spec, "deletionPolicy");
+    return policy.size == 0 || text_is(policy, "MirrorPrune") ? tree_is_true(&spec, "prune")
+                                                              : !text_is(policy, "Orphan");
+}
+
+/* Flux's ID is NAMESPACE_NAME_GROUP_KIND (kustomizations.md, "Inventory"). The kind is not
+ * compared, because a key has only its resource. */
+static bool names(enum gitops_tool tool, const struct doc *entry, const struct object_key *key)
+{
+    struct bytes id = tree_text(entry, "id"), namespace = {0}, name = {0}, group = {0};
+
+    if (tool == GITOPS_ARGO_CD) {
+        namespace = tree_text(entry, "namespace");
+        name = tree_text(entry, "name");
+        group = tree_text(entry, "group");
+    } else if (!text_next(&id, '_', &namespace) || !text_next(&id, '_', &name) ||
+               !text_next(&id, '_', &group)) {
+        return false;
+    }
+    return bytes_are_equal(namespace, key->namespace) && bytes_are_equal(name, key->name) &&
+           bytes_are_equal(group, key->group);
+}
+
+static bool has_written(struct tree *tree, enum gitops_tool tool, const struct object *object)
+{
+    const struct doc entries = release_peek(tree, object, "metadata", "managedFields");
+
+    FOR_EACH (entry, &entries) {
+        if (gitops_tracking_is_manager(tool, GET_TEXT(entry, ManagedFieldsEntry.manager))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool release_undo_cascades(
+    struct tree *tree, const struct object *tracker, const struct object *object)
+{
+    const enum gitops_tool tool = release_record_tool(tracker);
+    const struct object_key key = release_undo_decode(object_key_encoded(object));
+    struct doc status;
+    const struct doc *entries;
+
+    if (tool <= GITOPS_HELM || !deletes_objects(tree, tool, tracker)) {
+        return false;
+    }
+    status = release_peek(tree, tracker, "status", NULL);
+    entries = tree_at(&status, tool == GITOPS_ARGO_CD ? "resources" : "inventory.entries");
+    FOR_EACH (entry, entries) {
+        if (names(tool, entry, &key)) {
+            return true;
+        }
+    }
+    return entries == NULL && has_written(tree, tool, object);
+}
