@@ -477,7 +477,7 @@ static enum err read_help(int argc, char **argv, struct arguments *out_arguments
     int words;
 
     out_arguments->help = true;
-    out_arguments->all = argc == 1 && strcmp(argv[0], "--all") == 0;
+    out_arguments->all = argc == 1 && (strcmp(argv[0], "--all") == 0 || strcmp(argv[0], "-a") == 0);
     *out_subcommand = find_subcommand(argc, argv, &words);
     if (*out_subcommand != NULL || argc == 0 || out_arguments->all) {
         return ERR_OK;

@@ -60,10 +60,15 @@ static void print_usage_error(int argc, char **argv, const struct subcommand *su
     const struct arguments *arguments, const struct error *error)
 {
     const char *topic = subcommand != NULL ? subcommand->words : arguments->group;
-    int first = 1 + arguments_count_leading(argc, argv);
+    bool is_after_help = subcommand == NULL && arguments->help;
+    int first = 1 + arguments_count_leading(argc, argv) + is_after_help;
     bool is_unknown = error->code == ERR_NOT_FOUND && argc > first;
     struct bytes meant =
-        is_unknown ? suggestion_find(argv[first], argv[first + 1]) : bytes_of(NULL, 0);
+        argc > first ? suggestion_find(argv[first], argv[first + 1]) : bytes_of(NULL, 0);
+    /* "mirror statsu" is read as the subcommand "mirror" with an argument. */
+    bool is_longer = subcommand != NULL && subcommand->operands_max == 0 &&
+                     text_begins(meant, topic) && meant.size > strlen(topic) &&
+                     meant.base[strlen(topic)] == ' ';
     struct bytes flag = arguments->unknown_flag != NULL
                             ? suggestion_find_flag(subcommand, arguments->unknown_flag)
                             : bytes_of(NULL, 0);
@@ -74,7 +79,7 @@ static void print_usage_error(int argc, char **argv, const struct subcommand *su
         fprintf(stderr, "Did you mean --%.*s?\n", TEXT_OF(flag));
     } else if (is_unknown && suggestion_is_for_kubectl(argv[first])) {
         fprintf(stderr, "Did you mean \"kubectl %s\"?\n", argv[first]);
-    } else if (meant.size > 0) {
+    } else if (meant.size > 0 && (is_unknown || is_longer)) {
         fprintf(stderr, "Did you mean \"reckon %.*s\"?\n", TEXT_OF(meant));
     }
     fprintf(

@@ -419,6 +419,8 @@ def a_terminal_has_one_spelling_of_an_object(shell):
     changes = f"audit changes --since {before}"
     assert " CLIENT " in screen(changes) and " WITH " not in screen(changes)
     assert " WITH " in shell.run(changes).stdout
+    assert " admin as ann " in screen(changes) and "IMPERSONATOR" not in screen(changes)
+    assert " IMPERSONATOR " in shell.run(changes).stdout
     text = screen(changes + " -o csv")
     assert '"WITH"' in text and path in text and name not in text, text
 
@@ -522,6 +524,10 @@ def incidents_start_with_a_list(shell):
     assert len(ids) == 2 and ids == re.findall(r"id: +(\w+)", details)
     assert "Would run: " in shell.run(f"incidents --undo {ids[0]} --dry-run").stdout
     shell.run(f"incidents --undo {ids[0]} --dry-run -n default", 1)
+    screen = shell.on_terminal("incidents -A", PAGER="cat", NO_COLOR="1")
+    assert " WORKLOAD " in overview and " OBJECT" in screen and "WORKLOAD" not in screen, screen
+    screen = shell.on_terminal(f"incidents --undo {ids[0]} --dry-run", PAGER="cat", NO_COLOR="1")
+    assert len(set(re.findall(r"reckon[\s\\]+rollback[\s\\]+(\S+)", screen))) == 1, screen
 
 
 def a_stopped_server_answers_too(shell):

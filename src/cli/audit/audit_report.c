@@ -103,8 +103,13 @@ static struct bytes cell_of(struct history_printer *writing, const struct doc *i
     const struct doc *value = field_get(item, path);
 
     if (path == FIELD(Change.who.user) && !is_csv(writing)) {
-        return impersonation_add_hints(
-            writing->tree.arena, GET_TEXT(item, Change.who.user), GET(item, Change.who));
+        struct bytes user = GET_TEXT(item, Change.who.user);
+
+        if (object_name_is_used(stdout)) {
+            user = impersonation_format(
+                writing->tree.arena, GET_TEXT(item, Change.who.impersonator), user);
+        }
+        return impersonation_add_hints(writing->tree.arena, user, GET(item, Change.who));
     }
     if (path == FIELD(ImageRun.pod) && object_name_is_used(stdout)) {
         return object_name_format(writing->tree.arena, bytes_of_string("pod"),
@@ -245,12 +250,13 @@ static void write_images(struct history_printer *writing, const struct doc *answ
 
 static void write_changes(struct history_printer *writing, const struct doc *answer)
 {
+    const bool is_terminal = object_name_is_used(stdout);
     const struct column columns[] = {{"REVISION", FIELD(Change.who.revision), false},
         {"TIME", FIELD(Change.who.time), false}, {"USER", FIELD(Change.who.user), false},
-        {"IMPERSONATOR", FIELD(Change.who.impersonator), false},
+        {"IMPERSONATOR", FIELD(Change.who.impersonator), is_terminal},
         {"USER SOURCE", FIELD(Change.who.authorSource), true},
         {"ADDRESS", FIELD(Change.who.address), true},
-        {object_name_is_used(stdout) ? "CLIENT" : "WITH", FIELD(Change.who.with), false},
+        {is_terminal ? "CLIENT" : "WITH", FIELD(Change.who.with), false},
         {"OBJECT", FIELD(Change.object), false}, {"CHANGE", FIELD(Change.change), false},
         {"FIELDS", FIELD(Change.fields), false}, {"REASON", FIELD(Change.who.reason), true},
         {"SESSION NAME", FIELD(Change.who.sessionName), true},

@@ -59,6 +59,14 @@ static void the_program_explains_itself_and_names_what_is_wrong(void **cmocka_st
     assert_non_null(strstr(rig.out, "member transfer"));
     assert_int_equal(start_program("fly"), EXIT_CODE_USAGE);
     assert_non_null(strstr(rig.out, "there is no subcommand \"fly\""));
+    assert_int_equal(start_program("help -a"), 0);
+    assert_non_null(strstr(rig.out, "member transfer"));
+    assert_int_equal(start_program("help histroy"), EXIT_CODE_USAGE);
+    assert_non_null(strstr(rig.out, "Did you mean \"reckon history\"?"));
+    assert_int_equal(start_program("mirror statsu"), EXIT_CODE_USAGE);
+    assert_non_null(strstr(rig.out, "Did you mean \"reckon mirror status\"?"));
+    assert_int_equal(start_program("mirror status extra"), EXIT_CODE_USAGE);
+    assert_null(strstr(rig.out, "Did you mean"));
     assert_int_equal(start_program("member"), EXIT_CODE_USAGE);
     assert_non_null(strstr(rig.out, "needs a subcommand"));
     assert_int_equal(start_program("token --help"), 0);

@@ -11,6 +11,7 @@
 #include "cli/history/history_command.h"
 #include "cli/history/incidents/incident_logs.h"
 #include "cli/history/queries/coverage_notes.h"
+#include "cli/output/object_name.h"
 #include "cli/output/word_wrap.h"
 #include "history/replay/authors/impersonation.h"
 #include "schema/history/history_field.h"
@@ -413,10 +414,11 @@ static void write_incident(
 static void print_overview(struct history_printer *writing, const struct doc *items)
 {
     AUTO(text_table_deinit) struct text_table table = {0};
+    const char *subject = object_name_is_used(stdout) ? "OBJECT" : "WORKLOAD";
 
     text_table_init(&table);
     text_table_add_line(
-        &table, (const char *const[]){"ID", "START", "STATE", "WORKLOAD", "SYMPTOM", NULL});
+        &table, (const char *const[]){"ID", "START", "STATE", subject, "SYMPTOM", NULL});
     FOR_EACH (item, items) {
         text_table_add(&table, GET_TEXT(item, Incident.id));
         text_table_add(&table, GET_TEXT(item, Incident.start.time));

@@ -17,6 +17,7 @@
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/history/rollback/plan_print.h"
 #include "cli/history/rollback/rollback_command.h"
+#include "cli/output/object_name.h"
 #include "cli/output/terminal_prompt_linux.h"
 #include "cli/output/word_wrap.h"
 #include "schema/history/history_field.h"
@@ -169,10 +170,13 @@ static enum err roll_back(
             .name = GET_TEXT(object, RollbackScope.name)};
         /* Only custom resources are named with their group. */
         const char *group = object_doc_kind(&key) != NULL ? NULL : string_of(undoing, key.group);
+        const struct bytes name =
+            object_name_is_used(stdout)
+                ? object_name_of_key(arena, key)
+                : text_format(arena, "%.*s%s%s/%.*s", TEXT_OF(key.resource),
+                      group != NULL ? "." : "", group != NULL ? group : "", TEXT_OF(key.name));
 
-        rollback.operands[INDEX_OF(object)] = string_of(
-            undoing, text_format(arena, "%.*s%s%s/%.*s", TEXT_OF(key.resource),
-                         group != NULL ? "." : "", group != NULL ? group : "", TEXT_OF(key.name)));
+        rollback.operands[INDEX_OF(object)] = string_of(undoing, name);
         if (GET_TEXT(object, RollbackScope.namespace).size > 0) {
             rollback.namespace = string_of(undoing, GET_TEXT(object, RollbackScope.namespace));
         }
