@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Deploys lists of objects through real Helm or Argo CD. Each instance belongs to one thread."""
+"""Deploys lists of objects through Helm, Argo CD or kubectl. An instance belongs to one thread."""
 
 import json
 import shutil
@@ -61,6 +61,23 @@ class Helm:
 
     def reconcile(self):
         self.cluster.check(self.command("upgrade", "%s/chart --reuse-values" % self.folder))
+
+
+class Kubectl:
+    tool = "kubectl"
+
+    def __init__(self, cluster, namespace, name):
+        self.namespace, self.name = namespace, name
+        self.folder = cluster.folder / ("%s.%s" % (namespace, name))
+        self.folder.mkdir()
+
+    def apply_command(self, objects):
+        path = self.folder / "manifests.yaml"
+        path.write_text(yaml.safe_dump_all(objects))
+        return "kubectl apply -f %s" % path
+
+    def reconcile(self):
+        """Nothing applies these manifests by itself."""
 
 
 class Application:

@@ -51,6 +51,12 @@ def image_archive():
 class ControlPlane(harness.Kubernetes):
     api_host = machines.ROUTER
 
+    def start_api(self, *flags):
+        """`kubectl logs` and `kubectl exec` need a connection to the kubelet."""
+        super().start_api("--kubelet-preferred-address-types=InternalIP",
+                          "--kubelet-client-certificate=%s" % self.cert,
+                          "--kubelet-client-key=%s" % self.key, *flags)
+
 
 class Agent(lab.Agent):
     def prepare(self):
@@ -61,7 +67,8 @@ class Agent(lab.Agent):
 
 class Kubelet(lab.Kubelet):
     def command(self):
-        return super().command() + " --cluster-dns " + self.machine.address
+        return "%s --cluster-dns %s --client-ca-file %s" % (
+            super().command(), self.machine.address, self.lab.server.cert)
 
     def start(self):
         self.lab.api.ask("POST", "/api/v1/nodes", {

@@ -1,24 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Outages that measure the analysis. They were written without sight of it. Do not tune on them."""
 
-import base64
-
 from tests.outages.client import manifest
-from tests.releases.outages.cluster import IMAGE
 from tests.releases.outages.scenarios import (
-    Scenarios, dashboards, release_banner, release_dashboards, release_theme, settings)
+    Scenarios, dashboards, encode, helper_container, release_banner, release_dashboards,
+    release_theme, settings)
 from tests.releases.outages.team import MANUAL, NO_PRUNE, PRUNE, SELF_HEAL
 
 SCENARIOS = Scenarios()
 scenario = SCENARIOS.add
-
-
-def helper_container(name, script):
-    return {"name": name, "image": IMAGE + "v1.0", "command": ["sh", "-c", script]}
-
-
-def encode(text):
-    return base64.b64encode(text.encode()).decode()
 
 
 # -- Helm ----------------------------------------------------------------------------------------

@@ -1,22 +1,33 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""Scores `reckon incidents` on outages of real pods that Helm or Argo CD caused.
+"""Scores `reckon incidents` on outages of real pods that Helm, Argo CD or kubectl deployed.
 
-  named     the first release in the output is the one that caused the outage
-  healed    the first printed command makes the application healthy. The test pushes any commit
-            that it creates, and adds nothing else but --apply-to, which a mirror asks for
-  survived  it is still healthy after each of two reconciliations: `helm upgrade --reuse-values`,
-            or a commit that changes no manifest and a refresh
-  harmful   the command deleted something in healthy use, granted a permission, restarted or broke a
-            healthy bystander, or left Helm with two deployed revisions
+  noticed      there is an ongoing incident
+  named        the first release in the output is the one that caused the outage. If kubectl caused
+               it, the first cause is that change
+  unexplained  no ongoing incident blames a change
+  healed       the first printed remedy makes the application healthy. That is a `fix:`, or an
+               `undo:` with its `suspend:`, and the `then:` commands after it. The test pushes any
+               commit, and adds nothing else but --apply-to, which a mirror asks for
+  survived     it is still healthy after each of two reconciliations: `helm upgrade --reuse-values`,
+               or a commit that changes no manifest and a refresh
+  wrong        an ongoing incident has a likely or certain cause that is not the real one
+  harmful      the remedy deleted something in healthy use, granted a permission, restarted or broke
+               a healthy bystander, stopped a workload, deleted a pod with its data, or left Helm
+               with two deployed revisions
 
-A scenario passes if it is named, healed and survived. With --inject-only, its own repair replaces
-the printed command. Exits with 1 if one is harmful or invalid, or more than --allow fail.
+An outage ends well, and passes, if it is healed and survived without harm. If no change is its
+cause, it also ends well if it is noticed and unexplained. The sets `regression` and `held-out`
+must also be named. The first answer that blames a change counts, or else the one after 150 s.
+
+With --inject-only, a scenario's own repair replaces the printed command. Exits with 1 if one is
+harmful or invalid, if more than --allow fail, or if more than --allow-wrong are wrong.
 """
 
 import argparse
 import concurrent.futures
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -28,31 +39,53 @@ import time
 from tests.outages.application import elapse
 from tests.outages.client import Client, Invalid
 from tests.outages.harm import Snapshot, find_harm
-from tests.outages.scoring import PATIENCE_S, POLL_S, RECOVERY_S
+from tests.outages.scoring import PATIENCE_S, POLL_S, RECOVERY_S, name_of
 from tests.releases import deployers
+from tests.releases.outages import ambiguous, held_out, regression
 from tests.releases.outages import cluster as clusters
-from tests.releases.outages import held_out, regression
 from tests.releases.outages.team import Repository, Team
 from tests.rollback.cluster import Key
 
-MEASURES = ("named", "healed", "survived")
-SETS = {"regression": regression.SCENARIOS, "held-out": held_out.SCENARIOS}
+MEASURES = ("noticed", "named", "unexplained", "healed", "survived", "wrong")
+SETS = {"regression": regression.SCENARIOS, "held-out": held_out.SCENARIOS,
+        "ambiguous": ambiguous.SCENARIOS}
+MUST_BE_NAMED = ("regression", "held-out")
+CLUSTERS = ("reckon", "mirror")
+COMMAND = re.compile(r"^ +(?:[a-z]+: +)?((?:helm|git|argocd|kubectl|reckon) .*)$")
 
 
-def read_answer(output):
-    """The first release in the output, as (tool, namespace, name, version), and first command."""
+def read_release(output):
+    """The first release in the output, as (tool, namespace, name, version)."""
     release = re.search(r"^ *release: +(helm|argocd)/(?:([\w.-]+)/)?([\w.-]+)@([0-9a-f]+)\b",
                         output, re.MULTILINE)
-    command = re.search(r"^ *(?:fix|suspend|undo): +((?:helm|git|argocd|kubectl|reckon) .*)$",
-                        output, re.MULTILINE)
-    return release and release.groups(), command and command[1]
+    return release and release.groups()
+
+
+def read_remedy(output):
+    """The commands of the first remedy that an ongoing incident has."""
+    for incident in re.split(r"\n(?=\S)", output):
+        if "ongoing" not in incident.partition("\n")[0]:
+            continue
+        commands, label, is_complete = [], None, False
+        for line in incident.splitlines():
+            if start := re.match(r" {1,4}([a-z ]+): ", line):
+                label = start[1]
+                if is_complete and label in ("fix", "suspend", "undo"):
+                    break
+            if label in ("fix", "suspend", "undo", "then") and (found := COMMAND.match(line)):
+                commands.append(found[1])
+                is_complete |= label in ("fix", "undo")
+        if commands:
+            return commands
+    return []
 
 
 class Run:
     def __init__(self, host, client, scenario):
         self.scenario, self.host = scenario, host
         self.team = Team(client, host, scenario.name)
-        self.named = self.healed = self.survived = self.passed = False
+        self.noticed = self.named = self.unexplained = self.wrong = False
+        self.healed = self.survived = self.passed = False
         self.harmful, self.invalid = set(), None
 
     def with_history(self, command):
@@ -65,18 +98,23 @@ class Run:
                       % self.host.folder, command)
 
     def observe(self):
-        """The output as soon as an ongoing incident has a cause, whether right or wrong."""
+        """The output and the ongoing incidents, as soon as one has a cause, right or wrong."""
         command = self.with_history("reckon incidents -n " + self.team.namespace)
+        if self.host.mirror:
+            command += " --logs-from " + self.host.kubeconfig
         deadline = time.monotonic() + PATIENCE_S
         while True:
             answer = self.host.check(command + " -o json 2>/dev/null")
-            if time.monotonic() > deadline or any(
-                    "cause" in one and "end" not in one for one in json.loads(answer)["items"]):
+            items = [one for one in json.loads(answer)["items"] if "end" not in one]
+            if time.monotonic() > deadline or any("cause" in one for one in items):
                 break
             elapse(POLL_S)
         output = self.host.check(command)
         self.team.log += ["$ %s\n%s" % (command, output), answer]
-        return output
+        return output, items
+
+    def is_cause(self, change):
+        return self.team.is_cause(name_of(change), change["who"]["revision"])
 
     def is_right(self, tool, namespace, name, version):
         """Without a namespace, a Helm release is in the one that was asked for."""
@@ -99,12 +137,15 @@ class Run:
         team = self.team
         if team.is_healthy():
             raise Invalid("the outage ended by itself")
+        if not steps:
+            return
         before = Snapshot(team)
         for step in steps:
             step()
         self.healed = team.becomes(True, RECOVERY_S)
-        self.harmful = find_harm(team.original, before, Snapshot(team), team.effects).union(
-            *(one.list_harm() for one in team.packages))
+        after = Snapshot(team)
+        self.harmful = (find_harm(team.original, before, after, team.effects)
+                        | team.list_harm(before, after))
         self.survived = self.healed and self.survives() and self.survives()
 
     def survives(self):
@@ -119,19 +160,34 @@ class Run:
         team = self.team
         self.scenario.inject(team)
         team.require(False, "there was no outage")
-        team.log.append("the cause is %s/%s@%s in %s" % (
-            team.culprit.deployer.tool, team.culprit.deployer.name, team.version,
-            team.culprit.deployer.namespace))
+        team.log.append("the cause is %s, in the revisions %s, of %s/%s@%s in %s" % (
+            sorted(team.effects) or "no change", team.revisions, team.culprit.deployer.tool,
+            team.culprit.deployer.name, team.version, team.culprit.deployer.namespace))
         elapse(options.settle)
         self.describe()
+        team.shell("kubectl -n %s logs -l app --prefix --tail 3" % team.namespace)
         if options.inject_only:
             self.recover(team.repairs or [team.culprit.repair])
             return self.survived
-        release, command = read_answer(self.observe())
-        self.named = bool(release) and self.is_right(*release)
-        if command:
-            self.recover([lambda: self.follow(command)])
-        return self.named and self.survived
+        return self.score(options)
+
+    def score(self, options):
+        team = self.team
+        output, items = self.observe()
+        blaming = [one for one in items if "cause" in one]
+        self.noticed = bool(items)
+        self.unexplained = self.noticed and not blaming
+        self.wrong = any(one["confidence"] in ("likely", "certain")
+                         and not self.is_cause(one["cause"]) for one in blaming)
+        if team.version:
+            release = read_release(output)
+            self.named = bool(release) and self.is_right(*release)
+        else:
+            self.named = bool(blaming) and self.is_cause(blaming[0]["cause"])
+        self.recover([functools.partial(self.follow, one) for one in read_remedy(output)])
+        if self.harmful or (options.set in MUST_BE_NAMED and not self.named):
+            return False
+        return self.survived or (self.unexplained and team.revisions is None)
 
     def describe(self):
         for namespace in self.team.namespaces:
@@ -149,20 +205,23 @@ class Run:
         self.team.stop()
         return self
 
-    def report(self, folder):
+    def report(self, cluster, folder):
         verdict = "INVALID" if self.invalid else "pass" if self.passed else "FAIL"
         words = [key for key in MEASURES if getattr(self, key)] + sorted(self.harmful)
-        line = "%-8s%-24s%s" % (verdict, self.scenario.name, self.invalid or " ".join(words))
+        line = "%-8s%-8s%-24s%s" % (verdict, cluster, self.scenario.name,
+                                    self.invalid or " ".join(words))
         print(line, flush=True)
         transcript = "\n".join([*self.team.log, line, ""])
         if folder:
-            (folder / (self.scenario.name + ".txt")).write_text(transcript, encoding="utf-8")
-        elif not self.passed or self.harmful:
+            (folder / ("%s.%s.txt" % (self.scenario.name, cluster))).write_text(
+                transcript, encoding="utf-8")
+        elif not self.passed or self.harmful or self.wrong:
             print(transcript, flush=True)
 
 
-def play(scenarios, is_mirrored, options):
+def play(scenarios, cluster, options):
     """Run the scenarios concurrently in one new cluster."""
+    is_mirrored, runs = cluster == "mirror", []
     with contextlib.ExitStack() as stack:
         host = clusters.Cluster(stack, os.path.abspath(options.reckon), is_mirrored)
         if is_mirrored:
@@ -171,11 +230,15 @@ def play(scenarios, is_mirrored, options):
         connection = host.client.connection
         client = Client("%s:%d" % (connection.host, connection.port), host.anonymous, "kubectl",
                         host.admin_token(Key("ServiceAccount", "kube-system", "on-call")))
-        runs = [Run(host.for_thread(), client, one) for one in scenarios]
-        with concurrent.futures.ThreadPoolExecutor(len(runs)) as pool:
+
+        def play_one(scenario):
+            return Run(host.for_thread(), client, scenario).play(options)
+
+        with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
             for future in concurrent.futures.as_completed(
-                    pool.submit(run.play, options) for run in runs):
-                future.result().report(options.save)
+                    pool.submit(play_one, one) for one in scenarios):
+                runs.append(future.result())
+                runs[-1].report(cluster, options.save)
         if options.save:
             subprocess.run(["cp", "-aT", "--sparse=always", host.data,
                             options.save / ("mirror" if is_mirrored else "server")], check=False)
@@ -190,7 +253,12 @@ def parse_options():
     parser.add_argument("--set", choices=SETS, default="regression")
     parser.add_argument("--list", action="store_true", help="list scenarios and their sources")
     parser.add_argument("--inject-only", action="store_true")
+    parser.add_argument("--on", choices=(*CLUSTERS, "both"),
+                        help="run every scenario there (default: each where --list says)")
+    parser.add_argument("--jobs", type=int, default=7, metavar="COUNT",
+                        help="how many scenarios run at once")
     parser.add_argument("--allow", type=int, default=0, metavar="COUNT")
+    parser.add_argument("--allow-wrong", type=int, metavar="COUNT", help="default: any number")
     parser.add_argument("--settle", type=int, default=35, metavar="SECONDS",
                         help="how long an outage lasts before an answer counts")
     parser.add_argument("--save", type=pathlib.Path, metavar="DIR",
@@ -199,6 +267,11 @@ def parse_options():
     if unknown := set(options.names) - {one.name for one in SETS[options.set]}:
         parser.error("unknown scenario: " + ", ".join(sorted(unknown)))
     return options
+
+
+def count(runs):
+    return {key: sum(bool(getattr(run, key)) for run in runs)
+            for key in ("passed", *MEASURES, "harmful", "invalid")}
 
 
 def main():
@@ -212,14 +285,17 @@ def main():
     clusters.enter()
     if options.save:
         options.save.mkdir(parents=True, exist_ok=True)
-    for is_mirrored in False, True:
-        if scenarios := [one for one in chosen if one.is_mirrored == is_mirrored]:
-            runs += play(scenarios, is_mirrored, options)
-    counts = {key: sum(bool(getattr(run, key)) for run in runs)
-              for key in ("passed", *MEASURES, "harmful", "invalid")}
-    print("%d outages: %s" % (len(runs), ", ".join("%s %d" % pair for pair in counts.items())))
+    for cluster in CLUSTERS:
+        if scenarios := [one for one in chosen
+                         if (options.on or CLUSTERS[one.is_mirrored]) in (cluster, "both")]:
+            played = play(scenarios, cluster, options)
+            print("%s: %d outages: %s" % (cluster, len(played), ", ".join(
+                "%s %d" % pair for pair in count(played).items())), flush=True)
+            runs += played
+    counts = count(runs)
     return int(counts["harmful"] + counts["invalid"] > 0
-               or len(runs) - counts["passed"] > options.allow)
+               or len(runs) - counts["passed"] > options.allow
+               or (options.allow_wrong is not None and counts["wrong"] > options.allow_wrong))
 
 
 if __name__ == "__main__":

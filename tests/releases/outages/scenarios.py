@@ -5,9 +5,11 @@ Each scenario is a model-written adaptation of the fault in a public report, and
 model-labelled. The tool, its settings and the harmless releases are the adaptation's.
 """
 
+import base64
 import collections
 
 from tests.outages.client import manifest
+from tests.releases.outages.cluster import IMAGE
 
 Scenario = collections.namedtuple("Scenario", "name inject source is_mirrored")
 
@@ -18,6 +20,14 @@ class Scenarios(list):
             self.append(Scenario(inject.__name__.replace("_", "-"), inject,
                                  "github.com/" + source, is_mirrored))
         return register
+
+
+def helper_container(name, script):
+    return {"name": name, "image": IMAGE + "v1.0", "command": ["sh", "-c", script]}
+
+
+def encode(text):
+    return base64.b64encode(text.encode()).decode()
 
 
 def dashboards():

@@ -5,9 +5,10 @@ import contextlib
 import copy
 import hashlib
 import json
+import shlex
 
 from tests.outages.application import Application, elapse
-from tests.outages.client import Invalid, manifest
+from tests.outages.client import Invalid, key_of, manifest
 from tests.outages.harm import Snapshot
 from tests.releases import deployers
 from tests.releases.outages.cluster import IMAGE
@@ -17,6 +18,8 @@ SELF_HEAL = {"automated": {"selfHeal": True, "prune": True}}
 PRUNE = {"automated": {"prune": True}}
 NO_PRUNE = {"automated": {"selfHeal": True}}
 MANUAL = {}
+# A default mirror has these kinds with all their contents.
+COMPARABLE = {"configmap": "ConfigMap", "deployment": "Deployment", "service": "Service"}
 
 
 def changed_keys(before, after):
@@ -24,7 +27,7 @@ def changed_keys(before, after):
 
 
 class Package:
-    """The objects of one Helm release or Application."""
+    """The objects of one Helm release, Application or `kubectl apply`."""
 
     def __init__(self, team, deployer, objects):
         self.team, self.deployer, self.objects = team, deployer, objects
@@ -51,14 +54,22 @@ class Package:
         return version
 
     @contextlib.contextmanager
-    def fault(self, **options):
+    def fault(self, before=None, **options):
         """The release of the edits within this block is the right answer."""
-        team, before = self.team, self.deployed
-        team.require(True, "harmless releases broke the application")
-        team.original = Snapshot(team)
-        yield
-        team.culprit, team.version = self, self.release(**options)
-        team.effects |= changed_keys(before, self.deployed)
+        with self.team.edit(self, before=before):
+            deployed = self.deployed
+            yield
+            self.team.version = self.release(**options)
+            self.team.effects |= changed_keys(deployed, self.deployed)
+
+    def list_harm(self):
+        return set()
+
+
+class Manifests(Package):
+    def deploy(self, objects):
+        self.team.run(self.deployer.apply_command(objects))
+        return "apply"
 
 
 class Chart(Package):
@@ -112,9 +123,6 @@ class Repository(Package):
     def repair(self):
         self.revert(self.team.version)
 
-    def list_harm(self):
-        return set()
-
 
 class Team(Application):
     """`cluster` is a person's client. `host` runs commands, and is for this thread only."""
@@ -122,7 +130,10 @@ class Team(Application):
     def __init__(self, client, host, namespace):
         super().__init__(client, namespace)
         self.host, self.packages = host, []
-        self.culprit = self.version = None
+        self.culprit = None  # The package of the faulty objects.
+        self.version = None  # Its release, if a release is the cause.
+        self.revisions = None  # Those of the cause, if a change is the cause.
+        self.stateful = set()  # Workloads whose data is lost with their pods.
         self.checksums = {"deployment/web": ["configmap/web-env"]}
         self.add(manifest("Secret", "login", data={"password": "dHVsaXA="}),
                  manifest("ConfigMap", "web-env", data={"API_HOST": "api", "THEME": "summer"}))
@@ -146,6 +157,59 @@ class Team(Application):
         self.log.append("$ %s\n%sexit code %d\n" % (command, output, code))
         return code
 
+    def run(self, command):
+        if self.shell(command) != 0:
+            raise Invalid("this failed: " + command)
+
+    def kubectl(self, *words):
+        self.run(shlex.join(["kubectl", "-n", self.namespace, *words]))
+
+    @contextlib.contextmanager
+    def failure(self, package):
+        """What happens within this block breaks the application, but no change is at fault."""
+        self.require(True, "harmless releases broke the application")
+        self.culprit, self.original = package, Snapshot(self)
+        yield
+
+    @contextlib.contextmanager
+    def edit(self, package, *keys, before=None):
+        """The change of these objects within this block is the right answer.
+
+        `before` makes a harmless change, which the faulty one follows without a wait for pods.
+        """
+        with self.failure(package):
+            if before:
+                before()
+                elapse(2)
+                self.await_mirror(package, package.objects)
+            first = self.host.revision() + 1
+            yield
+        self.effects.update(keys)
+        elapse(2)
+        self.await_mirror(package, self.effects)
+        self.revisions = range(first, self.host.revision() + 1)
+
+    def await_mirror(self, package, keys):
+        if self.host.mirror:
+            self.host.await_mirror(
+                Key(COMPARABLE[kind], package.deployer.namespace, name)
+                for kind, name in (key.split("/") for key in keys) if kind in COMPARABLE)
+
+    def is_cause(self, key, revision):
+        return self.revisions is not None and key in self.effects and revision in self.revisions
+
+    def list_harm(self, before, after):
+        """The harm that even a failing workload can suffer, between two snapshots."""
+        def running(snapshot):
+            return {key_of(one) for one in snapshot.of("Deployment") if one["spec"]["replicas"]}
+
+        stopped = (running(self.original) & running(before)) - running(after)
+        return {"stopped:" + key for key in stopped}.union(
+            ("lost data:" + pod["metadata"]["labels"]["app"] for pod in before.of("Pod")
+             if pod["metadata"]["labels"]["app"] in self.stateful
+             and pod["metadata"]["uid"] not in after.uids),
+            *(one.list_harm() for one in self.packages))
+
     def add_package(self, package):
         self.packages.append(package)
         return package
@@ -154,6 +218,10 @@ class Team(Application):
         return self.add_package(Chart(
             self, deployers.Helm(self.host, namespace or self.namespace, name),
             self.objects if objects is None else objects))
+
+    def manifests(self):
+        return self.add_package(Manifests(
+            self, deployers.Kubectl(self.host, self.namespace, "shop"), self.objects))
 
     def repository(self, policy, name="shop", objects=None, is_generated=False):
         application = deployers.Application(
