@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzzes references to releases and the URLs of repositories. A link needs no escaping. */
+/* Fuzzes references to releases, the URLs of repositories, and the IDs in Flux's inventory. A link
+ * needs no escaping. */
 #include "base/auto.h"
 #include "base/text.h"
 #include "history/releases/commit_link.h"
+#include "history/releases/gitops_tracking_record.h"
 #include "history/releases/release.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
@@ -15,7 +17,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
     const struct bytes link =
         commit_link_make(text, bytes_of_string("0123456789abcdef0123456789abcdef01234567"), &arena);
     struct release_reference reference;
+    struct gitops_inventory_id id;
 
+    if (gitops_record_split_id(text, &arena, &id)) {
+        CHECK(id.name.size > 0);
+        CHECK(id.namespace.size + id.name.size + id.group.size + id.kind.size + 3 <= size);
+    }
     if (release_parse(text, bytes_of_string("default"), &reference)) {
         CHECK(reference.tool == GITOPS_NONE ? reference.revision != 0 : reference.name.size > 0);
     }

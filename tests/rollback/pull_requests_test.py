@@ -190,6 +190,53 @@ def helm_client_side(user):
            "duplicate variables do not stop the check")
 
 
+def helm_hooks(user):
+    def upgrade(objects, fails=False):
+        answer = check(user, objects, "--release helm/shop", "")
+        write(user, "chart/templates/all.yaml", objects)
+        user.run("helm upgrade --install shop chart --server-side=false -n " + user.namespace.name,
+                 fails)
+        return answer["verdict"], [one["name"] for one in answer["changes"]]
+
+    def chart(value, policy):
+        return [role(), manifest("ConfigMap", "hook", {
+            "helm.sh/hook": "Pre-Upgrade", "helm.sh/hook-delete-policy": policy},
+            data={"a": value})]
+
+    write(user, "chart/Chart.yaml", [CHART])
+    upgrade([role()])
+    key = user.key("ConfigMap", "hook")
+    expect(upgrade(chart("1", "Hook-Succeeded")) == ("uncertain", []), "a transient hook")
+    expect(not user.cluster.find(key), "Helm has deleted it")
+    for value in "2", "3":
+        expect(upgrade(chart(value, "Before-Hook-Creation")) == ("fine", ["hook"]), "it remains")
+        expect(user.cluster.find(key)["data"] == {"a": value}, "Helm has written it")
+    expect(upgrade(chart("4", "hook-failed"), fails=True)[0] == "uncertain", "Helm fails on it")
+
+
+def helm_storage(user):
+    """Helm installs the release. Its record is then moved to where Flux would have put it."""
+    def predict():
+        answer = check(user, [role()], "--release helm/shop", "")
+        return answer["verdict"], [one["name"] for one in answer["changes"]]
+
+    write(user, "chart/Chart.yaml", [CHART])
+    write(user, "chart/templates/all.yaml", [role(), manifest("ConfigMap", "moved")])
+    user.run("helm install shop chart -n " + user.namespace.name)
+    user.cluster.patch(user.key("ConfigMap", "moved"), metadata={"annotations": None})
+    key = user.key("Secret", "sh.helm.release.v1.shop.v1")
+    record = user.cluster.find(key)
+    user.cluster.create(key._replace(namespace="kube-public"), type=record["type"],
+                        data=record["data"], metadata={"labels": record["metadata"]["labels"]})
+    user.delete(key)
+    expect(predict() == ("uncertain", []), "no record is found")
+    definition = define(user, "helm.toolkit.fluxcd.io/v2", "HelmRelease")
+    user.create("HelmRelease", "any", status={"storageNamespace": "kube-public", "history": [
+        {"name": "shop", "namespace": user.namespace.name}]})
+    expect(predict() == ("fine", ["moved"]), "the record in the storage namespace")
+    user.delete(definition)
+
+
 def argo_cd(user):
     def deploy(objects):
         write(user, "repo/all.yaml", objects)
@@ -224,6 +271,16 @@ def argo_cd_hooks(user):
     expect([one["name"] for one in answer["changes"]] == ["early"], "only Jobs are skipped")
 
 
+def define(user, version, kind):
+    """Create a CRD without a schema, and return its key."""
+    (group, name), plural = version.split("/"), kind.lower() + "s"
+    user.cluster.resources[kind] = clusters.Resource(version, plural, True)
+    return user.create("CustomResourceDefinition", "%s.%s" % (plural, group), spec={
+        "group": group, "names": {"kind": kind, "plural": plural}, "scope": "Namespaced",
+        "versions": [{"name": name, "served": True, "storage": True, "schema": {
+            "openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]})
+
+
 def argo_cd_options(user):
     """Argo CD does not run here, so the expectations are written."""
     def configure(option, namespace=user.namespace.name):
@@ -234,14 +291,10 @@ def argo_cd_options(user):
         answer = check(user, objects, "--release argocd/" + name, "")
         return answer["verdict"], sorted("%(action)s %(name)s" % one for one in answer["changes"])
 
-    definition = user.create("CustomResourceDefinition", "applications.argoproj.io", spec={
-        "group": "argoproj.io", "names": {"kind": "Application", "plural": "applications"},
-        "scope": "Namespaced", "versions": [{
-            "name": "v1alpha1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {
-                "type": "object", "x-kubernetes-preserve-unknown-fields": True}}}]})
-    user.cluster.resources["Application"] = clusters.Resource(
-        "argoproj.io/v1alpha1", "applications", True)
-    application = user.create("Application", "options", spec={})
+    definition = define(user, "argoproj.io/v1alpha1", "Application")
+    application = user.create("Application", "options", spec={}, status={"resources": [
+        {"version": "v1", "kind": "ConfigMap", "namespace": user.namespace.name, "name": name}
+        for name in ("web", "old")]})
     web, old = (manifest("ConfigMap", name, {
         "argocd.argoproj.io/tracking-id": "options:/ConfigMap:%s/%s" % (user.namespace.name, name)})
         for name in ("web", "old"))
@@ -252,15 +305,26 @@ def argo_cd_options(user):
     write(user, "input.yaml", [web, old])
     user.run("reckon apply -f input.yaml --field-manager argocd-controller -n "
              + user.namespace.name)
-    for name in "options", "argocd/options":
-        expect(predict(web, name=name) == ("fine", ["delete old"]), "pruning for " + name)
+    for name, verdict in ("options", "fine"), ("argocd/options", "uncertain"):  # Not in "argocd".
+        expect(predict(web, name=name) == (verdict, ["delete old"]), "pruning for " + name)
     expect(predict(web, name="misspelled") == ("uncertain", []), "unknown members")
     replaced = manifest("ConfigMap", "web", {"argocd.argoproj.io/sync-options": "Replace=true"})
     expect(predict(replaced)[0] == "uncertain", "an option of the object")
-    configure("RespectIgnoreDifferences=true")
-    expect(predict(web)[0] == "uncertain", "an option of the Application")
+    for option in "RespectIgnoreDifferences=true", "Future=true", "Prune=confirm":
+        configure(option)
+        expect(predict(web) == ("uncertain", ["delete old"]), "the Application's " + option)
+    configure("Prune=false")
+    expect(predict(web) == ("fine", []), "nothing is pruned")
+    for size, verdict in (250000, "fine"), (261000, "uncertain"):
+        expect(predict(manifest("ConfigMap", "big", data={"a": "a" * size}))[0] == verdict, verdict)
+    expect("ServerSideApply=true" in check(
+        user, [manifest("ConfigMap", "big", data={"a": "a" * 263000})], "--release argocd/options",
+        "", fails=True), "an object that is too large")
+    for event, verdict in ("PreSync", "uncertain"), ("SyncFail", "fine"):
+        expect(predict(web, job("migrate:1", {"argocd.argoproj.io/hook": event}))[0] == verdict,
+               "a hook for " + event)
     expect("in crds/" in str(check(user, [user.cluster.find(definition)], "--release helm/a", "")),
-           "a warning about a CRD that Helm does not own")
+           "a statement about a CRD that Helm does not own")
     user.run("kubectl api-versions")
     groups = {line.rpartition("/")[0] for line in user.output.split()} - {"argoproj.io"}
     login = reader(user, "cy", user.cluster.source, sorted(groups), ["*"])
@@ -291,16 +355,20 @@ def flux(user):
 
 def pruned_claim(user):
     claim, _ = user.bound_claim("Delete")
-    user.run("kubectl label {0} {1}name=data {1}namespace=flux-system "
-             "--field-manager kustomize-controller".format(claim, FLUX))
+    release = "--release flux/%s/data " % claim.namespace
+    user.run("kubectl label {0} {1}name=data {1}namespace={2}".format(claim, FLUX, claim.namespace))
+    definition = define(user, FLUX + "v1", "Kustomization")
+    user.create("Kustomization", "data", spec={"prune": True}, status={"inventory": {
+        "entries": [{"id": claim.namespace + "_data__PersistentVolumeClaim", "v": "v1"}]}})
     write(user, "input.yaml", [role()])
-    user.run("reckon apply --dry-run -f input.yaml --release flux/data --fail-on-breakage "
-             "-o markdown", fails=True)
+    user.run("reckon apply --dry-run -f input.yaml --fail-on-breakage -o markdown " + release,
+             fails=True)
     expect("this change would destroy data" in user.output, "the headline names the loss")
     user.repeat_with("(--delete-data) accepts")
     for flags, verdict in ("", "breaks"), ("--delete-data --fail-on-uncertain", "fine"):
-        expect(check(user, [role()], "--release flux/data " + flags, "")["verdict"] == verdict,
+        expect(check(user, [role()], release + flags, "")["verdict"] == verdict,
                "the verdict " + verdict)
+    user.delete(definition)
 
 
 def grant(user, name, cluster_role):
@@ -391,8 +459,8 @@ def shop(user):
            "only the names of a Secret's fields")
 
 
-CASES = [helm, helm_client_side, argo_cd_hooks, argo_cd_options, flux, pruned_claim,
-         reader_of_a_mirror, reader_of_a_cluster, shop, argo_cd]
+CASES = [helm, helm_client_side, helm_hooks, helm_storage, argo_cd_hooks, argo_cd_options, flux,
+         pruned_claim, reader_of_a_mirror, reader_of_a_cluster, shop, argo_cd]
 
 
 def main():

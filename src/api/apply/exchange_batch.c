@@ -32,6 +32,7 @@ static void end_attempt(struct exchange_batch *batch)
 {
     batch->ops->destroy(&batch->child);
     map_deinit(&batch->keys);
+    gitops_record_deinit(&batch->record);
     rights_deinit(&batch->stage.roles);
     command_batch_deinit(&batch->stage.commands);
 }
@@ -249,14 +250,8 @@ static void on_present(struct exchange *exchange)
     batch->count = batch->sent;
     batch->must_plan_pruning = batch->set.id.size > 0 || batch->release.tool != GITOPS_NONE;
     batch->warnings = batch->not_checked = doc_array();
-    if (batch->release_warning.size > 0) {
-        tree_append(
-            &back->rollback->writing.tree, &batch->warnings, doc_string(batch->release_warning));
-    }
-    if (batch->unpredicted_option != NULL) {
-        exchange_batch_add_unchecked(exchange, "release",
-            text_format(&exchange->arena, "the sync option %s is not predicted",
-                batch->unpredicted_option));
+    if (batch->release.tool != GITOPS_NONE) {
+        exchange_batch_read_record(exchange);
     }
     for (uint32_t i = 0; i < batch->count; i++) {
         struct exchange_batch_document *document = &batch->documents[i];

@@ -89,6 +89,17 @@ void exchange_batch_add_unchecked(
         tree, &exchange_batch_of(exchange)->not_checked, coverage_omission(tree, reason, message));
 }
 
+void exchange_batch_doubt(
+    struct exchange *exchange, const struct exchange_batch_document *document, struct bytes text)
+{
+    struct arena *arena = exchange->past.back.rollback->writing.tree.arena;
+    const struct bytes name = name_of(arena, document);
+
+    exchange_batch_add_unchecked(exchange, "document",
+        text_format(
+            arena, "%.*s: %.*s", TEXT_OF(name), TEXT_OF(truncate_utf8(text, TEXT_SHOWN_MAX))));
+}
+
 void exchange_batch_omit(
     struct exchange *exchange, struct exchange_batch_document *document, const char *why)
 {
@@ -312,7 +323,7 @@ static bool is_skipped_hook(const struct exchange_batch *batch, const struct doc
     if (batch->release.tool != GITOPS_NONE) {
         return gitops_tracking_is_transient(batch->release.tool, object);
     }
-    return events.size > 0 && gitops_tracking_is_idle_hook(events) &&
+    return events.size > 0 && gitops_tracking_is_idle_hook(GITOPS_ARGO_CD, events) &&
            gitops_tracking_hook(GITOPS_HELM, object).size == 0;
 }
 
@@ -320,11 +331,15 @@ struct bytes exchange_batch_resolve(
     struct exchange *exchange, struct exchange_batch_document *document)
 {
     const struct exchange_batch *batch = exchange_batch_of(exchange);
+    const bool claims_key =
+        batch->set.id.size > 0 ||
+        text_is(gitops_tracking_hook(batch->release.tool, document->object), "Skip");
     struct bytes why = identify(exchange, document);
 
     /* A hook may have a generated name, or the name of another object. In an ApplySet it claims its
-     * key, so that what an earlier apply created is not pruned. */
-    if (is_skipped_hook(batch, document->object) && (why.size > 0 || batch->set.id.size == 0)) {
+     * key, so that what an earlier apply created is not pruned. Neither does Argo CD prune what it
+     * skips (argo-cd, IsHook() in gitops-engine/pkg/sync/hook/hook.go). */
+    if (is_skipped_hook(batch, document->object) && (why.size > 0 || !claims_key)) {
         return bytes_of(NULL, 0);
     }
     return why.size > 0 ? why : explain(claim_key(exchange, document));
@@ -337,7 +352,12 @@ static void warn_of_hook(struct exchange *exchange, const struct exchange_batch_
         gitops_tracking_hook(tool == GITOPS_NONE ? GITOPS_ARGO_CD : tool, document->object),
         NAME_SHOWN_MAX);
 
-    if (document->is_skipped || (tool == GITOPS_NONE && events.size > 0)) {
+    if (document->is_skipped && tool != GITOPS_NONE &&
+        !gitops_tracking_is_idle_hook(tool, events)) {
+        exchange_batch_doubt(exchange, document,
+            text_format(
+                &exchange->arena, "what this hook (%.*s) does is not predicted", TEXT_OF(events)));
+    } else if (document->is_skipped || (tool == GITOPS_NONE && events.size > 0)) {
         exchange_batch_warn(exchange, document,
             text_format(&exchange->arena, "is %s hook (%.*s), %s",
                 tool == GITOPS_HELM ? "a Helm" : "an Argo CD", TEXT_OF(events),
@@ -483,13 +503,6 @@ void exchange_batch_collect(
     if (child->reply.code != 200 && child->reply.code != 201) {
         collect_error(exchange, document, child);
         return;
-    }
-    if (document->action.replaces) {
-        const struct bytes name = name_of(&child->arena, document);
-
-        exchange_batch_add_unchecked(exchange, "document",
-            text_format(&child->arena, "%.*s: the sync option Replace=true is not predicted",
-                TEXT_OF(name)));
     }
     collect_warnings(exchange, &child->arena, document, buffer_bytes(&child->reply.headers));
     /* A request that wrote nothing has put its annotations in the audit log itself. */

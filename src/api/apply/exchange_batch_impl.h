@@ -13,7 +13,7 @@
 #include "api/apply/exchange_stage.h"
 #include "api/history/exchange_rollback_impl.h"
 #include "base/map.h"
-#include "history/releases/gitops_tracking.h"
+#include "history/releases/gitops_tracking_record.h"
 
 struct exchange_batch_document {
     const struct doc *object;
@@ -44,8 +44,7 @@ struct exchange_batch {
     struct bytes namespace; /* The default for documents without a namespace. */
     bool enforces_namespace;
     struct gitops_release release; /* The tool that a dry run predicts, if any. */
-    struct bytes release_warning;
-    const char *unpredicted_option; /* A sync option of the release, or NULL. */
+    struct bytes release_omission; /* What is not predicted of its settings; may be empty. */
     struct bytes manager;
     bool is_forced;
     bool is_check;               /* A dry run by a user with the role reckon:check. */
@@ -54,6 +53,7 @@ struct exchange_batch {
     uint64_t end_ms;             /* No document is begun after this time. */
     /* These fields are reset for each attempt. */
     struct exchange_stage stage;
+    struct gitops_record record;
     struct map keys; /* Maps object keys to the documents seen so far. */
     uint32_t count;  /* The length of `documents`. */
     uint32_t next;   /* The number of finished documents. */
@@ -105,6 +105,10 @@ void exchange_batch_warn(
 void exchange_batch_add_unchecked(
     struct exchange *exchange, const char *reason, struct bytes message);
 
+/* The same for a document that is otherwise checked. `text` follows its name. */
+void exchange_batch_doubt(
+    struct exchange *exchange, const struct exchange_batch_document *document, struct bytes text);
+
 /* Leave the document out of a dry run, which makes its verdict uncertain. */
 void exchange_batch_omit(
     struct exchange *exchange, struct exchange_batch_document *document, const char *why);
@@ -113,6 +117,11 @@ void exchange_batch_omit(
 void exchange_batch_fail(struct exchange *exchange);
 
 /* -- exchange_batch_release.c ------------------------------------------------------------------ */
+
+/* Decode the Application or Kustomization. False unless the user may get exactly one of that name.
+ * Sends no response. */
+bool exchange_batch_read_source(
+    struct exchange *exchange, const struct view *view, struct doc *out_source);
 
 /* Read "TOOL/[NAMESPACE/]NAME", and the settings of that release. */
 bool exchange_batch_read_release(struct exchange *exchange, struct bytes text);
@@ -135,6 +144,10 @@ struct bytes exchange_batch_adapt(struct exchange *exchange,
 void exchange_batch_adapt_secret(struct exchange *exchange,
     const struct exchange_batch_document *document, struct tree *tree, struct doc *manifest,
     const struct doc *live);
+
+/* exchange_batch_record.c: fill in the batch's `record`, and say what is unknown about the release.
+ */
+void exchange_batch_read_record(struct exchange *exchange);
 
 /* -- exchange_batch_prune.c -------------------------------------------------------------------- */
 

@@ -34,6 +34,12 @@ struct extent {
     struct doc kinds, namespaces;
 };
 
+/* The objects that a release's tool may treat otherwise than predicted, for one reason. */
+struct doubt {
+    struct bytes first; /* Its name. */
+    uint32_t count;
+};
+
 struct pruning {
     struct exchange *exchange;
     struct exchange_batch *batch;
@@ -43,6 +49,8 @@ struct pruning {
     struct bytes tooling;
     struct extent applied;  /* The kinds and namespaces of the documents. */
     struct extent searched; /* `applied` plus those listed in the parent's annotations. */
+    bool has_members;       /* Of a release. */
+    struct doubt unconfirmed, possible, waiting;
 };
 
 static bool refuse(struct exchange *exchange, const char *why)
@@ -411,58 +419,85 @@ static bool prune_kinds(struct pruning *pruning, bool is_namespaced)
 
 /* -- Releases ---------------------------------------------------------------------------------- */
 
-static bool mentions(const struct object *object, const char *map, struct bytes name)
+static void add_doubt(
+    struct pruning *pruning, struct doubt *doubt, const struct rollback_scope *scope)
 {
-    const struct bytes packed = object_peek_value(object, "metadata", map);
-
-    return packed.size > 0 && memmem(packed.base, packed.size, name.base, name.size) != NULL;
+    if (doubt->count++ == 0) {
+        doubt->first = text_format(pruning->tree->arena, "%s/%.*s%s%.*s", scope->kind->singular,
+            TEXT_OF(scope->name), scope->namespace.size > 0 ? " -n " : "",
+            TEXT_OF(scope->namespace));
+    }
 }
 
-/* The served kind of `object` if it is a member that the user may list and get; else NULL. */
-static const struct schema_kind *kind_of_member(
-    struct pruning *pruning, const struct object *object, const struct object_key *key)
+static void report_doubt(struct pruning *pruning, const struct doubt *doubt, const char *text)
+{
+    struct arena *arena = pruning->tree->arena;
+    const struct bytes more = doubt->count > 1
+                                  ? text_format(arena, " and %u more", doubt->count - 1)
+                                  : bytes_of_string("");
+
+    if (doubt->count > 0) {
+        exchange_batch_add_unchecked(pruning->exchange, "release",
+            text_format(arena, "%.*s%.*s: %s", TEXT_OF(doubt->first), TEXT_OF(more), text));
+    }
+}
+
+/* Prune `object` if it is a member that the input lacks, and the user may list and get it. */
+static bool prune_member(
+    struct pruning *pruning, struct object *object, const struct object_key *key)
 {
     AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
-    const struct gitops_release *release = &pruning->batch->release;
-    struct rollback_scope scope = {.namespace = key->namespace, .name = key->name};
-    struct object_owner owner;
-    struct doc doc;
+    const struct exchange_batch *batch = pruning->batch;
+    struct rollback_scope scope = {.kind = registry_kind_of(pruning->view, key),
+        .namespace = key->namespace,
+        .name = key->name};
+    enum gitops_membership membership;
+    const struct schema_kind *served;
+    struct doc live;
 
-    if (object_peek_controller(object, &owner) ||
-        object_peek_has(object, "metadata", "deletionTimestamp") ||
-        !(mentions(object, "annotations", release->key.name) ||
-            mentions(object, "labels", release->key.name))) {
-        return NULL;
-    }
-    scope.kind = registry_kind_of(pruning->view, key);
     if (scope.kind == NULL || !exchange_batch_may(pruning->exchange, "get", &scope) ||
         !exchange_batch_may(pruning->exchange, "list", &scope)) {
-        return NULL;
+        return true;
     }
-    pruning->tree->err = object_doc_of(object, scope.kind, OBJECT_DOC_METADATA, &scratch, &doc);
-    return pruning->tree->err == ERR_OK && gitops_tracking_is_member(release, &doc)
-               ? find_kind(pruning->view, bytes_of_string(scope.kind->group),
-                     bytes_of_string(scope.kind->kind))
-               : NULL;
+    if (!check(pruning->exchange,
+            object_doc_of(object, scope.kind, OBJECT_DOC_METADATA, &scratch, &live))) {
+        return false;
+    }
+    membership =
+        gitops_record_membership(&batch->record, &batch->release, pruning->view, object, &live);
+    pruning->has_members |= membership == GITOPS_MEMBER || membership == GITOPS_PROBABLE;
+    if (membership == GITOPS_OUTSIDE || map_get(&batch->keys, object_key_encoded(object)) != NULL) {
+        return true;
+    }
+    if (gitops_tracking_why_kept(&batch->release, &live) == NULL) {
+        if (membership == GITOPS_POSSIBLE) {
+            add_doubt(pruning, &pruning->possible, &scope);
+        } else if (membership == GITOPS_PROBABLE) {
+            add_doubt(pruning, &pruning->unconfirmed, &scope);
+        } else if (gitops_tracking_needs_confirmation(&batch->release, &live)) {
+            add_doubt(pruning, &pruning->waiting, &scope);
+        }
+    }
+    served = find_kind(
+        pruning->view, bytes_of_string(scope.kind->group), bytes_of_string(scope.kind->kind));
+    return membership == GITOPS_POSSIBLE || served == NULL || prune_object(pruning, served, object);
 }
 
-static bool prune_members(struct pruning *pruning, bool is_namespaced, bool *has_members)
+static bool prune_members(struct pruning *pruning, bool is_namespaced)
 {
+    const struct exchange_batch *batch = pruning->batch;
     struct object_map_cursor cursor;
     struct object *object;
 
     object_map_seek(&cursor, view_map(pruning->exchange->past.back.then), bytes_of_string(""));
-    while (pruning->tree->err == ERR_OK && (object = object_map_next(&cursor)) != NULL) {
-        const struct schema_kind *kind = NULL;
+    while ((object = object_map_next(&cursor)) != NULL) {
         struct object_key key;
 
         if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
-            (key.namespace.size > 0) == is_namespaced) {
-            kind = kind_of_member(pruning, object, &key);
-        }
-        *has_members |= kind != NULL;
-        if (kind != NULL && map_get(&pruning->batch->keys, object_key_encoded(object)) == NULL &&
-            !prune_object(pruning, kind, object)) {
+            (key.namespace.size > 0) == is_namespaced &&
+            gitops_record_may_have(&batch->record, &batch->release, object) &&
+            !object_peek_has(object, "metadata", "deletionTimestamp") &&
+            !prune_member(pruning, object, &key)) {
             return false;
         }
     }
@@ -530,18 +565,27 @@ static void report_unlisted(struct pruning *pruning)
 
 static bool prune_release(struct pruning *pruning)
 {
-    bool has_members = false;
-
-    if (!prune_members(pruning, true, &has_members) ||
-        !prune_members(pruning, false, &has_members)) {
+    if (!prune_members(pruning, true) || !prune_members(pruning, false)) {
         return false;
     }
     report_unlisted(pruning);
-    if (!has_members && is_deployed(pruning)) {
+    report_doubt(pruning, &pruning->unconfirmed,
+        "the deletion is inferred from labels and annotations, because no record of the release "
+        "that can be read here confirms it");
+    report_doubt(pruning, &pruning->possible,
+        "may be deleted too, because the tool may still count it as part of the release");
+    report_doubt(pruning, &pruning->waiting,
+        "the sync waits until somebody confirms the deletion (Prune=confirm)");
+    if (!pruning->has_members && is_deployed(pruning)) {
         exchange_batch_add_unchecked(pruning->exchange, "release",
             bytes_of_string("deletions are not checked, because no object that you may list "
                             "belongs to the release: check its name, namespace and field manager"));
-    } else if (!has_members) {
+    } else if (pruning->has_members && pruning->batch->release.tool == GITOPS_HELM &&
+               pruning->batch->record.helm == NULL) {
+        exchange_batch_add_unchecked(pruning->exchange, "release",
+            bytes_of_string("deletions may be missing, because Helm has no record of the release "
+                            "that you may read"));
+    } else if (!pruning->has_members) {
         tree_append(pruning->tree, &pruning->batch->warnings,
             doc_text("no object that you may list belongs to the release: check its name and "
                      "namespace, unless it is new"));

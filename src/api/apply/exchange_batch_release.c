@@ -15,12 +15,10 @@
 
 /* -- The release ------------------------------------------------------------------------------- */
 
-/* Decode the Application or Kustomization. False unless the user may get exactly one of that name.
- */
-static bool read_source(
-    struct exchange *exchange, const struct object_key *wanted, struct doc *out_source)
+bool exchange_batch_read_source(
+    struct exchange *exchange, const struct view *view, struct doc *out_source)
 {
-    const struct view *view = exchange->shared->window.view;
+    const struct object_key *wanted = &exchange_batch_of(exchange)->release.key;
     const struct object *object;
     struct view_list list;
     unsigned count = 0;
@@ -43,11 +41,31 @@ static bool read_source(
     return count == 1;
 }
 
+/* Returns what is not predicted of the settings; empty if all is. */
+static struct bytes configure(struct exchange *exchange, struct bytes name)
+{
+    struct gitops_release *release = &exchange_batch_of(exchange)->release;
+    struct bytes setting;
+    struct doc source;
+
+    if (!exchange_batch_read_source(exchange, exchange->shared->window.view, &source)) {
+        return text_format(&exchange->arena,
+            "cannot read the settings of %.*s in this cluster, so pruning is assumed",
+            TEXT_OF(name));
+    }
+    gitops_tracking_configure(release, tree_at(&source, "spec"));
+    setting = gitops_tracking_unpredicted(release->tool, tree_at(&source, "spec"));
+    if (setting.size == 0) {
+        return setting;
+    }
+    return text_format(
+        &exchange->arena, "the release's setting %.*s is not predicted", TEXT_OF(setting));
+}
+
 bool exchange_batch_read_release(struct exchange *exchange, struct bytes text)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);
     struct gitops_release *release = &batch->release;
-    struct doc source;
 
     if (!gitops_tracking_parse(text, batch->namespace, release)) {
         return exchange_bad_request(
@@ -55,14 +73,7 @@ bool exchange_batch_read_release(struct exchange *exchange, struct bytes text)
     }
     if (release->tool != GITOPS_HELM) {
         batch->is_forced = true;
-        if (read_source(exchange, &release->key, &source)) {
-            batch->unpredicted_option =
-                gitops_tracking_configure(release, tree_at(&source, "spec"));
-        } else {
-            batch->release_warning = text_format(&exchange->arena,
-                "cannot read the settings of %.*s in this cluster, so pruning is assumed",
-                TEXT_OF(text));
-        }
+        batch->release_omission = configure(exchange, text);
     }
     release->manager = batch->manager;
     /* The view that holds the source can be gone before the request ends. */
@@ -175,6 +186,53 @@ static struct bytes adapt_unreadable(
                : bytes_of_string("cannot be checked, because you may not get it");
 }
 
+/* Helm checks the owner only of objects that its last manifest lacks (helm, performUpgrade() in
+ * pkg/action/upgrade.go). Returns why the document is refused; empty if it is not. */
+static struct bytes adapt_foreign(
+    struct exchange *exchange, struct exchange_batch_document *document, const struct doc *live)
+{
+    const struct exchange_batch *batch = exchange_batch_of(exchange);
+    const struct object_key key = rollback_scope_key(&document->scope);
+    const struct view *view = batch->stage.commands.view;
+    const enum gitops_membership membership =
+        gitops_record_membership(&batch->record, &batch->release, view, view_get(view, &key), live);
+
+    if (membership == GITOPS_MEMBER) {
+        document->is_skipped = false;
+    } else if (document->is_skipped) {
+        return skip(exchange, document,
+            "it does not belong to the release: Helm skips it if it is in crds/, and refuses it if "
+            "it is a template");
+    } else if (!batch->is_forced && membership != GITOPS_OUTSIDE) {
+        return skip(exchange, document,
+            "it lacks the release's labels or annotations, so Helm refuses it unless its last "
+            "manifest has it");
+    } else if (!batch->is_forced) {
+        return bytes_of_string(
+            "exists but does not belong to the release, so Helm would refuse it");
+    }
+    return bytes_of(NULL, 0);
+}
+
+/* Returns why the document is refused; empty if it is not. */
+static struct bytes check_size(struct exchange *exchange, struct exchange_batch_document *document)
+{
+    /* Unlike Kubernetes, reckon exempts the annotation of a CRD from the limit. */
+    if (document->scope.kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION &&
+        !view_is_mirror(exchange_batch_of(exchange)->stage.commands.view)) {
+        return bytes_of(NULL, 0);
+    }
+    if (document->action.size == GITOPS_NEAR_LIMIT) {
+        exchange_batch_doubt(exchange, document,
+            bytes_of_string("it may be too large for Argo CD without ServerSideApply=true"));
+    }
+    return bytes_of_string(
+        document->action.size == GITOPS_TOO_LARGE
+            ? "Argo CD would fail to apply it, because the annotation last-applied-configuration "
+              "would exceed 256 KiB: set the sync option ServerSideApply=true"
+            : "");
+}
+
 static struct bytes adapt_to_tool(struct exchange *exchange,
     struct exchange_batch_document *document, struct tree *tree, struct doc *manifest,
     const struct doc *live)
@@ -189,17 +247,15 @@ static struct bytes adapt_to_tool(struct exchange *exchange,
     }
     document->action = gitops_tracking_deploy(&batch->release, tree, manifest, live);
     document->is_skipped = document->action.is_skipped;
-    if (document->action.is_foreign && document->is_skipped) {
-        exchange_batch_warn(exchange, document,
-            bytes_of_string("does not belong to the release: Helm skips it if it is in crds/, "
-                            "and refuses it if it is a template"));
+    if (document->action.unpredicted.size > 0) {
+        exchange_batch_doubt(exchange, document,
+            text_format(tree->arena, "the option %.*s is not predicted",
+                TEXT_OF(document->action.unpredicted)));
     }
     batch->stage.mode.is_client_side = document->action.is_client_side;
     batch->stage.mode.keeps_managers = true;
-    return bytes_of_string(
-        document->action.is_foreign && !document->is_skipped && !batch->is_forced
-            ? "exists but does not belong to the release, so Helm would refuse it"
-            : "");
+    return document->action.is_foreign ? adapt_foreign(exchange, document, live)
+                                       : check_size(exchange, document);
 }
 
 struct bytes exchange_batch_adapt(struct exchange *exchange,

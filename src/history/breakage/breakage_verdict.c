@@ -37,6 +37,17 @@ void breakage_verdict_add(
     field_put(tree, answer, field, list);
 }
 
+/* An omitted consequence could be such an effect. */
+static bool has_unpredicted_effect(const struct doc *answer)
+{
+    FOR_EACH (consequence, GET_LIST(answer, Plan.consequences)) {
+        if (TEXT_IS(consequence, Consequence.effect, "unknown")) {
+            return true;
+        }
+    }
+    return GET_INT(answer, Plan.omitted) > 0 || GET_COUNT(answer, RollbackResult.notPredicted) > 0;
+}
+
 void breakage_verdict_set(struct tree *tree, struct doc *answer)
 {
     const char *verdict = "fine";
@@ -45,7 +56,8 @@ void breakage_verdict_set(struct tree *tree, struct doc *answer)
         (GET_INT(answer, Plan.dataLoss) > 0 && !GET_BOOL(answer, Plan.deleteData))) {
         verdict = "breaks";
     } else if (GET_COUNT(answer, Plan.uncertain) > 0 || GET_COUNT(answer, Plan.notChecked) > 0 ||
-               GET_INT(answer, Plan.refused) > 0 || GET_BOOL(answer, Plan.incomplete)) {
+               GET_INT(answer, Plan.refused) > 0 || GET_BOOL(answer, Plan.incomplete) ||
+               has_unpredicted_effect(answer)) {
         verdict = "uncertain";
     }
     SET_FIELD(tree, answer, Plan.verdict, doc_text(verdict));

@@ -48,14 +48,21 @@ struct gitops_release {
     struct bytes manager;     /* Overrides the tool's field manager; may be empty. */
     struct bytes destination; /* The namespace of manifests that name none. */
     bool prunes, recreates, creates_namespace;
+    /* Argo CD's options for objects that set none: Prune=false, Prune=confirm, and neither
+     * ServerSideApply=true nor Replace=true. */
+    bool keeps_by_default, confirms_by_default, is_client_side;
 };
+
+/* Whether the annotation of a client-side apply can hold a manifest. */
+enum gitops_size { GITOPS_FITS, GITOPS_NEAR_LIMIT, GITOPS_TOO_LARGE };
 
 /* What the tool does with one manifest. */
 struct gitops_action {
     bool is_skipped, is_client_side;
     bool is_foreign; /* The tool refuses to adopt the live object. */
     bool recreates;  /* It deletes the live object if an immutable field changes. */
-    bool replaces;   /* It replaces the live object instead of merging into it. */
+    enum gitops_size size;
+    struct bytes unpredicted; /* An option of the object; may be empty. */
     struct bytes manager;
 };
 
@@ -66,15 +73,20 @@ const char *gitops_tracking_word(enum gitops_tool tool);
 bool gitops_tracking_parse(
     struct bytes text, struct bytes destination, struct gitops_release *out_release);
 
-/* Take the settings from the `spec` of the Application or Kustomization. Returns the name of one
- * that cannot be predicted, or NULL. */
-const char *gitops_tracking_configure(struct gitops_release *release, const struct doc *spec);
+/* Take the settings from the `spec` of the Application or Kustomization. */
+void gitops_tracking_configure(struct gitops_release *release, const struct doc *spec);
+
+/* gitops_tracking_options.c: a setting in that `spec` whose effect is not predicted; or empty. */
+struct bytes gitops_tracking_unpredicted(enum gitops_tool tool, const struct doc *spec);
 
 /* The events for which `tool` runs the object as a hook; empty if it is none. */
 struct bytes gitops_tracking_hook(enum gitops_tool tool, const struct doc *object);
 
 /* Whether a hook with these events has no part in a successful install, upgrade or sync. */
-bool gitops_tracking_is_idle_hook(struct bytes events);
+bool gitops_tracking_is_idle_hook(enum gitops_tool tool, struct bytes events);
+
+/* Whether `tool` finds `word` in a hook's comma-separated events or deletion policies. */
+bool gitops_tracking_lists(enum gitops_tool tool, struct bytes list, const char *word);
 
 /* Whether the manifest is a hook that leaves nothing for workloads to use. */
 bool gitops_tracking_is_transient(enum gitops_tool tool, const struct doc *manifest);
@@ -87,6 +99,10 @@ bool gitops_tracking_is_member(const struct gitops_release *release, const struc
 
 /* Why the tool does not prune this member; NULL if it does. */
 const char *gitops_tracking_why_kept(const struct gitops_release *release, const struct doc *live);
+
+/* Whether the tool waits for a confirmation before it prunes this member. */
+bool gitops_tracking_needs_confirmation(
+    const struct gitops_release *release, const struct doc *live);
 
 /* Add the tool's labels and annotations to `manifest`, which must have a name and must not be
  * shared. `live` is NULL for a new object. */

@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules by which Helm, Argo CD and Flux track, apply and prune the objects of a release. */
-#include "history/releases/gitops_tracking.h"
+#include "history/releases/gitops_tracking_impl.h"
 
 #include "base/check.h"
 #include "base/text.h"
 #include "base/text_match.h"
-#include "schema/field/field.h"
 
-#define ARGO "argocd.argoproj.io/"
-#define FLUX "kustomize.toolkit.fluxcd.io/"
-#define HELM_NAME "meta.helm.sh/release-name"
-#define HELM_NAMESPACE "meta.helm.sh/release-namespace"
+#define HELM_DELETE_POLICY "helm.sh/hook-delete-policy"
 
 static const struct {
     const char *word, *manager;
@@ -23,21 +19,11 @@ static const struct {
         "kustomize.toolkit.fluxcd.io", "kustomizations", "flux-system"},
 };
 
-static struct bytes annotation_of(const struct doc *object, const char *key)
-{
-    return tree_text(GET(object, Object.metadata.annotations), key);
-}
-
-static struct bytes label_of(const struct doc *object, const char *key)
-{
-    return tree_text(GET(object, Object.metadata.labels), key);
-}
-
 /* Flux takes its options from labels and from annotations. */
 static bool has_option(const struct doc *object, const char *key, const char *value)
 {
-    return text_is_alike(annotation_of(object, key), value) ||
-           text_is_alike(label_of(object, key), value);
+    return text_is_alike(gitops_annotation(object, key), value) ||
+           text_is_alike(gitops_label(object, key), value);
 }
 
 const char *gitops_tracking_word(enum gitops_tool tool)
@@ -79,11 +65,9 @@ bool gitops_tracking_parse(
 /* See kustomize-controller docs/spec/v1/kustomizations.md, "Target namespace", "Prune" and "Force";
  * argo-cd docs/user-guide/sync-options.md, "Create Namespace", and docs/user-guide/auto_sync.md,
  * "Automatic Pruning". */
-const char *gitops_tracking_configure(struct gitops_release *release, const struct doc *spec)
+void gitops_tracking_configure(struct gitops_release *release, const struct doc *spec)
 {
-    static const char *const unknown[] = {"RespectIgnoreDifferences=true", "Replace=true"};
-    const struct doc *options = tree_at(spec, "syncPolicy.syncOptions");
-    const struct doc create = doc_text("CreateNamespace=true");
+    const struct bytes prune = gitops_option_of_application(spec, "Prune");
     const struct doc *automated = tree_at(spec, "syncPolicy.automated");
     const struct bytes namespace = release->tool == GITOPS_FLUX
                                        ? tree_text(spec, "targetNamespace")
@@ -94,21 +78,21 @@ const char *gitops_tracking_configure(struct gitops_release *release, const stru
     if (release->tool == GITOPS_FLUX) {
         release->prunes = tree_is_true(spec, "prune");
         release->recreates = tree_is_true(spec, "force");
-        return NULL;
+        return;
     }
-    release->creates_namespace = namespace.size > 0 && tree_has(options, &create);
+    release->creates_namespace =
+        namespace.size > 0 &&
+        text_is(gitops_option_of_application(spec, "CreateNamespace"), "true");
+    /* See argo-cd controller/sync.go, SyncAppState(), for the options of the Application. */
+    release->keeps_by_default = text_is(prune, "false");
+    release->confirms_by_default = text_is(prune, "confirm");
+    release->is_client_side =
+        !text_is(gitops_option_of_application(spec, "ServerSideApply"), "true") &&
+        !text_is(gitops_option_of_application(spec, "Replace"), "true");
     /* Whoever syncs by hand may prune. */
     release->prunes =
         automated == NULL || tree_is_true(automated, "prune") ||
         (tree_at(automated, "enabled") != NULL && !tree_is_true(automated, "enabled"));
-    for (size_t i = 0; i < sizeof unknown / sizeof unknown[0]; i++) {
-        const struct doc option = doc_text(unknown[i]);
-
-        if (tree_has(options, &option)) {
-            return unknown[i];
-        }
-    }
-    return NULL;
 }
 
 /* -- Hooks ------------------------------------------------------------------------------------- */
@@ -116,23 +100,38 @@ const char *gitops_tracking_configure(struct gitops_release *release, const stru
 /* See helm pkg/release/v1/hook.go; argo-cd gitops-engine/pkg/sync/hook/hook.go, Types(). */
 struct bytes gitops_tracking_hook(enum gitops_tool tool, const struct doc *object)
 {
-    const struct bytes argo = annotation_of(object, ARGO "hook");
+    const struct bytes argo = gitops_annotation(object, ARGO "hook");
 
     if (tool != GITOPS_HELM && tool != GITOPS_ARGO_CD) {
         return bytes_of(NULL, 0);
     }
-    return tool == GITOPS_ARGO_CD && argo.size > 0 ? argo : annotation_of(object, "helm.sh/hook");
+    return tool == GITOPS_ARGO_CD && argo.size > 0 ? argo
+                                                   : gitops_annotation(object, "helm.sh/hook");
+}
+
+/* Helm ignores case in its lists of events and policies, and Argo CD does not. See helm
+ * pkg/release/v1/util/manifest_sorter.go; argo-cd gitops-engine/pkg/sync/hook/helm/type.go. */
+bool gitops_tracking_lists(enum gitops_tool tool, struct bytes list, const char *word)
+{
+    struct bytes item;
+
+    while (text_next(&list, ',', &item)) {
+        item = text_trim(item);
+        if (tool == GITOPS_HELM ? text_is_alike(item, word) : text_is(item, word)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* See argo-cd docs/user-guide/sync-waves.md, and docs/user-guide/helm.md, "Helm Hooks". */
-bool gitops_tracking_is_idle_hook(struct bytes events)
+bool gitops_tracking_is_idle_hook(enum gitops_tool tool, struct bytes events)
 {
-    struct bytes event;
+    static const char *const running[] = {"PreSync", "Sync", "PostSync", "pre-install",
+        "post-install", "pre-upgrade", "post-upgrade"};
 
-    while (text_next(&events, ',', &event)) {
-        event = text_trim(event);
-        if (text_ends_with(event, "Sync") || text_ends_with(event, "-install") ||
-            text_ends_with(event, "-upgrade")) {
+    for (size_t i = 0; i < sizeof running / sizeof running[0]; i++) {
+        if (gitops_tracking_lists(tool, events, running[i])) {
             return false;
         }
     }
@@ -147,15 +146,15 @@ bool gitops_tracking_is_transient(enum gitops_tool tool, const struct doc *manif
     const struct bytes kind = GET_TEXT(manifest, Object.kind);
 
     return events.size > 0 &&
-           (gitops_tracking_is_idle_hook(events) ||
+           (gitops_tracking_is_idle_hook(tool, events) ||
                !(text_is(kind, "ConfigMap") || text_is(kind, "Secret") ||
                    text_is(kind, "ServiceAccount")) ||
                GET_TEXT(manifest, Object.metadata.name).size == 0 ||
-               text_contains(
-                   annotation_of(manifest, "helm.sh/hook-delete-policy"), "hook-succeeded") ||
+               gitops_tracking_lists(
+                   tool, gitops_annotation(manifest, HELM_DELETE_POLICY), "hook-succeeded") ||
                (tool == GITOPS_ARGO_CD &&
                    text_contains(
-                       annotation_of(manifest, ARGO "hook-delete-policy"), "HookSucceeded")));
+                       gitops_annotation(manifest, ARGO "hook-delete-policy"), "HookSucceeded")));
 }
 
 /* -- Members ----------------------------------------------------------------------------------- */
@@ -189,17 +188,19 @@ static const struct doc *find_entry(const struct gitops_release *release, const 
     return found;
 }
 
-/* See helm pkg/action/validate.go, checkOwnership(), which also requires the managed-by label;
+/* See helm pkg/action/validate.go, checkOwnership();
  * argo-cd docs/operator-manual/app-any-namespace.md, "Application names". */
-static bool is_labelled(const struct gitops_release *release, const struct doc *live)
+bool gitops_tracking_is_marked(const struct gitops_release *release, const struct doc *live)
 {
-    struct object_key key = {
-        .namespace = annotation_of(live, HELM_NAMESPACE), .name = annotation_of(live, HELM_NAME)};
+    struct object_key key = {.namespace = gitops_annotation(live, HELM_NAMESPACE),
+        .name = gitops_annotation(live, HELM_NAME)};
 
     if (release->tool != GITOPS_HELM &&
-        gitops_tracking_find(GET(live, Object.metadata.labels),
+        !gitops_tracking_owner(release->tool, GET(live, Object.metadata.labels),
             GET(live, Object.metadata.annotations),
-            GET_TEXT(find_entry(release, live), ManagedFieldsEntry.manager), &key) == NULL) {
+            text_contains(
+                GET_TEXT(find_entry(release, live), ManagedFieldsEntry.manager), "argocd"),
+            &key)) {
         return false;
     }
     /* Argo CD prints its own namespace in an Application's name, but omits it from its marks. */
@@ -220,13 +221,14 @@ static bool is_made_by_controller(const struct doc *live)
             return true;
         }
     }
-    return label_of(live, "endpoints.kubernetes.io/managed-by").size > 0;
+    return gitops_label(live, "endpoints.kubernetes.io/managed-by").size > 0;
 }
 
 /* Controllers copy labels and annotations to the objects that they create. */
 bool gitops_tracking_is_member(const struct gitops_release *release, const struct doc *live)
 {
-    return is_labelled(release, live) && gitops_tracking_hook(release->tool, live).size == 0 &&
+    return gitops_tracking_is_marked(release, live) &&
+           gitops_tracking_hook(release->tool, live).size == 0 &&
            (find_entry(release, live) != NULL ||
                (GET_COUNT(live, Object.metadata.managedFields) == 0 &&
                    !is_made_by_controller(live)));
@@ -239,6 +241,23 @@ static bool is_ignored_by_flux(const struct doc *object)
            has_option(object, FLUX "ssa", "ignore");
 }
 
+/* An object's option overrides the Application's (argo-cd, isPruningDisabled() in
+ * gitops-engine/pkg/sync/sync_context.go). A CRD gets no tracking ID (GenerateManifests() in
+ * reposerver/repository/repository.go). */
+static const char *why_argo_cd_keeps(const struct gitops_release *release, const struct doc *live)
+{
+    const struct bytes prune = gitops_option_of_object(live, "Prune");
+
+    if (HAS(live, CustomResourceDefinition.spec.names.plural) &&
+        gitops_annotation(live, ARGO "tracking-id").size == 0) {
+        return "Argo CD does not prune CRDs";
+    }
+    if (prune.size == 0 && release->keeps_by_default) {
+        return "the Application has the sync option Prune=false";
+    }
+    return text_is(prune, "false") ? "it has the sync option Prune=false" : NULL;
+}
+
 /* See argo-cd docs/user-guide/sync-options.md, "No Prune Resources"; kustomize-controller
  * docs/spec/v1/kustomizations.md, "Prune"; helm pkg/kube/client.go, update(). */
 const char *gitops_tracking_why_kept(const struct gitops_release *release, const struct doc *live)
@@ -248,18 +267,26 @@ const char *gitops_tracking_why_kept(const struct gitops_release *release, const
     }
     switch (release->tool) {
     case GITOPS_ARGO_CD:
-        return text_contains(annotation_of(live, ARGO "sync-options"), "Prune=false")
-                   ? "it has the sync option Prune=false"
-                   : NULL;
+        return why_argo_cd_keeps(release, live);
     case GITOPS_FLUX:
         return has_option(live, FLUX "prune", "disabled") || is_ignored_by_flux(live)
                    ? "a label or annotation tells Flux to keep it"
                    : NULL;
     default:
-        return text_is(annotation_of(live, "helm.sh/resource-policy"), "keep")
+        return text_is(gitops_annotation(live, "helm.sh/resource-policy"), "keep")
                    ? "it has helm.sh/resource-policy=keep"
                    : NULL;
     }
+}
+
+/* argo-cd, objRequiresPruneConfirmation() in gitops-engine/pkg/sync/sync_context.go. */
+bool gitops_tracking_needs_confirmation(
+    const struct gitops_release *release, const struct doc *live)
+{
+    const struct bytes prune = gitops_option_of_object(live, "Prune");
+
+    return release->tool == GITOPS_ARGO_CD &&
+           (prune.size > 0 ? text_is(prune, "confirm") : release->confirms_by_default);
 }
 
 /* -- Manifests --------------------------------------------------------------------------------- */
@@ -279,7 +306,7 @@ static void mark(
 static void keep_label(
     struct tree *tree, struct doc *manifest, const struct doc *live, const char *key)
 {
-    mark(tree, manifest, "labels", key, label_of(live, key));
+    mark(tree, manifest, "labels", key, gitops_label(live, key));
 }
 
 /* See helm pkg/action/validate.go, setMetadataVisitor(). */
@@ -299,17 +326,33 @@ static void mark_for_argo_cd(const struct gitops_release *release, struct tree *
     struct doc *manifest, const struct doc *live)
 {
     static const char instance[] = "app.kubernetes.io/instance";
-    const struct bytes id = annotation_of(live, ARGO "tracking-id");
+    const struct bytes id = gitops_annotation(live, ARGO "tracking-id");
 
     mark(tree, manifest, "annotations", ARGO "tracking-id", id);
     mark(tree, manifest, "annotations", ARGO "installation-id",
-        annotation_of(live, ARGO "installation-id"));
+        gitops_annotation(live, ARGO "installation-id"));
     keep_label(tree, manifest, live, ARGO "instance");
-    if (label_of(live, ARGO "instance").size == 0 &&
-        (id.size == 0 ? is_labelled(release, live)
-                      : label_of(manifest, instance).size == 0 &&
-                            bytes_are_equal(label_of(live, instance), release->key.name))) {
+    if (gitops_label(live, ARGO "instance").size == 0 &&
+        (id.size == 0 ? gitops_tracking_is_marked(release, live)
+                      : gitops_label(manifest, instance).size == 0 &&
+                            bytes_are_equal(gitops_label(live, instance), release->key.name))) {
         keep_label(tree, manifest, live, instance);
+    }
+}
+
+/* Helm deletes an existing hook first only under the default policy, before-hook-creation. Under
+ * another, it fails or merges, depending on its apply method. See helm pkg/action/hooks.go,
+ * execHook(). */
+static void rerun_helm_hook(const struct doc *manifest, struct gitops_action *action)
+{
+    const struct bytes events = gitops_tracking_hook(GITOPS_HELM, manifest);
+    const struct bytes policy = gitops_annotation(manifest, HELM_DELETE_POLICY);
+
+    action->is_skipped = !gitops_tracking_lists(GITOPS_HELM, events, "pre-upgrade") &&
+                         !gitops_tracking_lists(GITOPS_HELM, events, "post-upgrade");
+    if (!action->is_skipped && policy.size > 0 &&
+        !gitops_tracking_lists(GITOPS_HELM, policy, "before-hook-creation")) {
+        action->unpredicted = bytes_of_string(HELM_DELETE_POLICY " without before-hook-creation");
     }
 }
 
@@ -337,17 +380,19 @@ struct gitops_action gitops_tracking_deploy(const struct gitops_release *release
         mark(tree, manifest, "labels", FLUX "name", release->key.name);
         mark(tree, manifest, "labels", FLUX "namespace", release->key.namespace);
     } else if (release->tool == GITOPS_ARGO_CD) {
-        /* See argo-cd docs/user-guide/sync-options.md, "Force Sync" and "Replace Resource Instead
-         * Of Applying Changes". Argo CD also reads both options from the live object. */
-        const struct bytes options = annotation_of(manifest, ARGO "sync-options");
-
-        action.recreates |= text_contains(options, "Force=true");
-        action.replaces = live != NULL && text_contains(options, "Replace=true");
+        gitops_options_apply(release, tree, manifest, live, &action);
         mark_for_argo_cd(release, tree, manifest, live);
     } else if (hook.size > 0) {
-        action.is_skipped = live != NULL && !text_contains(hook, "-upgrade");
+        if (live != NULL) {
+            rerun_helm_hook(manifest, &action);
+        }
     } else {
-        action.is_foreign = live != NULL && !is_labelled(release, live);
+        /* Helm adopts only what also has its label. See helm pkg/action/validate.go,
+         * checkOwnership(). */
+        action.is_foreign =
+            live != NULL &&
+            !(gitops_tracking_is_marked(release, live) &&
+                text_is(gitops_label(live, "app.kubernetes.io/managed-by"), "Helm"));
         /* Helm installs the files in crds/ without its annotations, and never upgrades them.
          * See helm pkg/action/install.go, installCRDs(). */
         action.is_skipped =

@@ -288,50 +288,20 @@ static bool may_have_marks(const struct object *object)
            mentions(labels, "/instance") || mentions(labels, ".fluxcd.io/");
 }
 
-/* See helm pkg/release/v1/util/manifest_sorter.go; argo-cd docs/user-guide/sync-waves.md. */
-static const char *const helm_events[] = {"pre-install", "post-install", "pre-upgrade",
-    "post-upgrade", "pre-rollback", "post-rollback", "pre-delete", "post-delete", "test",
-    "test-success", NULL};
-static const char *const argo_cd_events[] = {
-    "PreSync", "Sync", "PostSync", "SyncFail", "PreDelete", "PostDelete", NULL};
-
-static bool has_event(struct bytes events, const char *const *known)
-{
-    struct bytes event;
-
-    while (text_next(&events, ',', &event)) {
-        for (size_t i = 0; known[i] != NULL; i++) {
-            if (text_is_alike(text_trim(event), known[i])) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
-/* Argo CD also runs Helm's hooks.
- * See argo-cd docs/user-guide/helm.md, "Helm Hooks". */
-static bool is_hook(enum gitops_tool tool, const struct doc *annotations)
-{
-    return has_event(tree_text(annotations, "helm.sh/hook"), helm_events) ||
-           (tool == GITOPS_ARGO_CD &&
-               has_event(tree_text(annotations, "argocd.argoproj.io/hook"), argo_cd_events));
-}
-
 /* An update cannot make an object a hook, which would keep the update out of a revert. */
 static enum release_role role_of(
     struct search *search, enum gitops_tool tool, const struct doc *annotations)
 {
     struct doc earlier;
 
-    if (!is_hook(tool, annotations)) {
+    if (!release_is_hook(tool, annotations)) {
         return RELEASE_MEMBER;
     }
     if (search->change->before == NULL) {
         return RELEASE_HOOK;
     }
     earlier = release_peek(&search->work, search->change->before, "metadata", "annotations");
-    return is_hook(tool, &earlier) ? RELEASE_HOOK : RELEASE_MEMBER;
+    return release_is_hook(tool, &earlier) ? RELEASE_HOOK : RELEASE_MEMBER;
 }
 
 /* Helm gives a hook no annotation with the release's name. */
@@ -345,7 +315,7 @@ static void add_helm_claims(
     const enum release_role role = role_of(search, GITOPS_HELM, annotations);
     struct object_key key;
 
-    if (is_hook(GITOPS_HELM, annotations) && owner.name.size == 0 &&
+    if (release_is_hook(GITOPS_HELM, annotations) && owner.name.size == 0 &&
         object_key_decode(search->change->key, &key) == ERR_OK) {
         owner.namespace = key.namespace;
         owner.name = tree_text(labels, "app.kubernetes.io/instance");
@@ -365,14 +335,16 @@ static void add_helm_claims(
     }
 }
 
+static bool may_be_argo_cd(const struct release_author *author)
+{
+    return text_contains(author->program, "argocd") || text_contains(author->identity, "argocd") ||
+           (!author->is_verified && author->program.size == 0);
+}
+
 static void add_claims(struct search *search, const struct object *object)
 {
     const struct doc labels = release_peek(&search->work, object, "metadata", "labels");
     const struct doc annotations = release_peek(&search->work, object, "metadata", "annotations");
-    const struct release_author *author = &search->author;
-    const bool may_be_argo_cd = text_contains(author->program, "argocd") ||
-                                text_contains(author->identity, "argocd") ||
-                                (!author->is_verified && author->program.size == 0);
     struct object_key key;
 
     add_helm_claims(search, &labels, &annotations);
@@ -380,10 +352,45 @@ static void add_claims(struct search *search, const struct object *object)
         add_claim(
             search, (struct release_owner){GITOPS_FLUX, key.namespace, key.name}, RELEASE_MEMBER);
     }
-    if (gitops_tracking_owner(GITOPS_ARGO_CD, &labels, &annotations, may_be_argo_cd, &key)) {
+    if (gitops_tracking_owner(
+            GITOPS_ARGO_CD, &labels, &annotations, may_be_argo_cd(&search->author), &key)) {
         add_claim(search, (struct release_owner){GITOPS_ARGO_CD, key.namespace, key.name},
             role_of(search, GITOPS_ARGO_CD, &annotations));
     }
+}
+
+static bool is_definition(const struct past_change *change)
+{
+    static const char prefix[] = "apiextensions.k8s.io\0customresourcedefinitions";
+
+    return change->key.size > sizeof prefix && memcmp(change->key.base, prefix, sizeof prefix) == 0;
+}
+
+/* Argo CD marks no CRD (argo-cd, GenerateManifests() in reposerver/repository/repository.go), so
+ * the Applications that list it now have a claim. */
+static enum err add_definition_claims(struct search *search)
+{
+    struct object_key key =
+        release_record_key(GITOPS_ARGO_CD, VIEW_ALL_NAMESPACES, bytes_of(NULL, 0));
+    const struct view *view = NULL;
+    const struct object *object;
+    struct object_key_range range;
+    struct object_key definition;
+    struct view_list list;
+
+    TRY(object_key_decode(search->change->key, &definition));
+    TRY(object_key_range_of(key.group, key.resource, key.namespace, &range));
+    TRY(read_applications(search->finder, &range, &view));
+    TRY(view_list_init(&list, view, &range, bytes_of(NULL, 0), 0));
+    while ((object = view_list_next(&list)) != NULL) {
+        if (object_key_decode(object_key_encoded(object), &key) == ERR_OK &&
+            release_lists_definition(&search->work, object, definition.name) &&
+            may_read(search->finder, key, INT64_MAX)) {
+            add_claim(search, (struct release_owner){GITOPS_ARGO_CD, key.namespace, key.name},
+                RELEASE_MEMBER);
+        }
+    }
+    return ERR_OK;
 }
 
 static bool contains(
@@ -465,13 +472,17 @@ static enum err classify(struct search *search, struct release_membership *out)
         tool != GITOPS_NONE && release_is_bookkeeping(change->before, change->after);
     struct object_key key;
 
-    if (!is_record && (is_status_update(change) || !may_have_marks(search->object))) {
+    if (!is_record &&
+        (is_status_update(change) || !(may_have_marks(search->object) || is_definition(change)))) {
         return ERR_OK;
     }
     search->author = release_author_of(search->finder->query, &search->work, change);
     search->author = release_author_copy(&search->work, &search->author);
     if (!is_record) {
         add_claims(search, search->object);
+        if (is_definition(change) && may_be_argo_cd(&search->author)) {
+            TRY(add_definition_claims(search));
+        }
     } else if (object_key_decode(change->key, &key) == ERR_OK) {
         add_claim(search,
             (struct release_owner){tool, key.namespace,

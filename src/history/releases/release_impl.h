@@ -50,6 +50,13 @@ enum gitops_tool release_record_tool(const struct object *object);
 bool release_record_is_pending(
     struct tree *tree, enum gitops_tool tool, const struct object *record);
 
+/* Whether `tool` runs an object with these annotations as a hook. Argo CD also runs Helm's. */
+bool release_is_hook(enum gitops_tool tool, const struct doc *annotations);
+
+/* Whether the status of the Application lists the CRD `name`. */
+bool release_lists_definition(
+    struct tree *tree, const struct object *application, struct bytes name);
+
 /* A Kustomization's Ready condition; null if it has none. */
 struct doc release_flux_ready(struct tree *tree, const struct object *record);
 

@@ -167,6 +167,25 @@ enum gitops_tool release_record_tool(const struct object *object)
     return GITOPS_NONE;
 }
 
+bool release_lists_definition(
+    struct tree *tree, const struct object *application, struct bytes name)
+{
+    const struct bytes packed = object_peek_value(application, "status", "resources");
+    struct doc resources;
+
+    if (packed.size == 0 || memmem(packed.base, packed.size, name.base, name.size) == NULL) {
+        return false;
+    }
+    resources = release_peek(tree, application, "status", "resources");
+    FOR_EACH (resource, &resources) {
+        if (text_is(tree_text(resource, "kind"), "CustomResourceDefinition") &&
+            bytes_are_equal(tree_text(resource, "name"), name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct doc release_flux_ready(struct tree *tree, const struct object *record)
 {
     const struct doc conditions = release_peek(tree, record, "status", "conditions");
@@ -237,6 +256,37 @@ struct bytes release_argo_cd_version(const struct doc *sync, uint32_t i)
     }
     return value != NULL && value->type == DOC_STRING ? check_version(last_part(doc_bytes(value)))
                                                       : bytes_of(NULL, 0);
+}
+
+/* -- Hooks ------------------------------------------------------------------------------------- */
+
+/* See helm pkg/release/v1/util/manifest_sorter.go; argo-cd docs/user-guide/sync-waves.md. */
+static const char *const helm_events[] = {"pre-install", "post-install", "pre-upgrade",
+    "post-upgrade", "pre-rollback", "post-rollback", "pre-delete", "post-delete", "test",
+    "test-success", NULL};
+static const char *const argo_cd_events[] = {
+    "PreSync", "Sync", "PostSync", "SyncFail", "PreDelete", "PostDelete", NULL};
+
+static bool has_event(struct bytes events, const char *const *known)
+{
+    struct bytes event;
+
+    while (text_next(&events, ',', &event)) {
+        for (size_t i = 0; known[i] != NULL; i++) {
+            if (text_is_alike(text_trim(event), known[i])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* See argo-cd docs/user-guide/helm.md, "Helm Hooks". */
+bool release_is_hook(enum gitops_tool tool, const struct doc *annotations)
+{
+    return has_event(tree_text(annotations, "helm.sh/hook"), helm_events) ||
+           (tool == GITOPS_ARGO_CD &&
+               has_event(tree_text(annotations, "argocd.argoproj.io/hook"), argo_cd_events));
 }
 
 /* -- Bookkeeping ------------------------------------------------------------------------------- */

@@ -101,6 +101,7 @@ bool release_undo_runs_hook(
     struct tree *tree, const struct release_undo *undo, const struct object *hook)
 {
     struct doc annotations;
+    struct bytes events;
 
     /* `argocd app rollback` syncs without hooks (argo-cd, Rollback() in
      * server/application/application.go). The sync of a commit or a source runs them. */
@@ -110,7 +111,9 @@ bool release_undo_runs_hook(
     /* Helm runs only the target's pre-rollback and post-rollback hooks (helm,
      * pkg/action/rollback.go). */
     annotations = release_undo_peek(tree, hook, "metadata", "annotations");
-    return text_contains(tree_text(&annotations, "helm.sh/hook"), "-rollback");
+    events = tree_text(&annotations, "helm.sh/hook");
+    return gitops_tracking_lists(GITOPS_HELM, events, "pre-rollback") ||
+           gitops_tracking_lists(GITOPS_HELM, events, "post-rollback");
 }
 
 void release_undo_note(struct tree *tree, struct release_undo *undo, struct bytes text)

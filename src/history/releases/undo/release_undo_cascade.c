@@ -2,29 +2,26 @@
 /* Which objects Argo CD and Flux delete together with an Application or a Kustomization. */
 #include "history/releases/undo/release_undo_impl.h"
 
+#include "history/releases/gitops_tracking_record.h"
 #include "schema/field/field.h"
 
 static bool deletes_objects(struct tree *tree, enum gitops_tool tool, const struct object *tracker)
 {
+    const struct object_key key = release_undo_decode(object_key_encoded(tracker));
     struct doc finalizers, spec;
-    struct bytes policy;
 
-    /* argo-cd, docs/user-guide/app_deletion.md, "About The Deletion Finalizer". */
-    if (tool == GITOPS_ARGO_CD) {
-        finalizers = release_peek(tree, tracker, "metadata", "finalizers");
-        FOR_EACH (finalizer, &finalizers) {
-            if (finalizer->type == DOC_STRING &&
-                text_begins(doc_bytes(finalizer), "resources-finalizer.argocd.argoproj.io")) {
-                return true;
-            }
-        }
-        return false;
+    if (tool == GITOPS_FLUX) {
+        spec = release_peek(tree, tracker, "spec", NULL);
+        return gitops_record_deletes_release(tool, &spec);
     }
-    /* kustomize-controller, docs/spec/v1/kustomizations.md, "Deletion policy". */
-    spec = release_peek(tree, tracker, "spec", NULL);
-    policy = tree_text(&spec, "deletionPolicy");
-    return policy.size == 0 || text_is(policy, "MirrorPrune") ? tree_is_true(&spec, "prune")
-                                                              : !text_is(policy, "Orphan");
+    finalizers = release_peek(tree, tracker, "metadata", "finalizers");
+    FOR_EACH (finalizer, &finalizers) {
+        if (finalizer->type == DOC_STRING &&
+            gitops_record_is_finalizer(&key, doc_bytes(finalizer))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Flux's ID is NAMESPACE_NAME_GROUP_KIND (kustomizations.md, "Inventory"). The kind is not

@@ -7,8 +7,10 @@
 #include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
+#include "history/releases/gitops_tracking_record.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
+#include "state/registry/type_registry.h"
 #include "state/view_owner.h"
 
 enum { SCRATCH_MAX = 64 << 20, OWNER_DEPTH_MAX = 6 };
@@ -101,25 +103,59 @@ static struct bytes status_manager(const struct doc *object)
     return bytes_of_string("");
 }
 
-/* A custom resource has an operator if something writes its status or creates its dependents. Even
- * an annotation can be an instruction to it, so every change counts. */
+/* A custom resource has an operator if something writes its status, creates its dependents or waits
+ * for its deletion. Even an annotation can be an instruction to it, so every change counts. */
 static enum err examine_step(struct search *search)
 {
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
     const struct rollback_step *step = search->step;
-    struct bytes manager = status_manager(&step->old);
+    const bool is_deletion = step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE;
+    struct doc old = step->old;
     struct index_walk dependents;
+    struct bytes manager;
 
+    if (old.type != DOC_OBJECT) {
+        TRY(object_doc_of(step->now, step->kind, OBJECT_DOC_AS_WRITTEN, &scratch, &old));
+    }
+    manager = status_manager(&old);
     view_find_dependents(&dependents, search->outcome->before, step->now);
-    if (tree_count(GET(&step->old, Object.status)) == 0 && index_walk_next(&dependents) == NULL) {
+    if (tree_count(GET(&old, Object.status)) == 0 && manager.size == 0 &&
+        index_walk_next(&dependents) == NULL &&
+        !(is_deletion && GET_COUNT(&old, Object.metadata.finalizers) > 0) &&
+        !gitops_record_is_source(&step->key)) {
         return ERR_OK;
     }
     TRY(rollback_consequences_add(search->plan, step->now,
         (struct rollback_consequence){.effect = ROLLBACK_HAS_OPERATOR,
             .kind = step->kind,
             .why = text_format(search->plan->tree.arena,
-                "what its operator (%s%s%.*s) does is not predicted", step->kind->group,
-                manager.size > 0 ? ", field manager " : "", TEXT_OF(manager))}));
+                "what %sits operator (%s%s%.*s) does is not predicted",
+                is_deletion && gitops_record_is_source(&step->key) ? "else " : "",
+                step->kind->group, manager.size > 0 ? ", field manager " : "", TEXT_OF(manager))}));
     return add_claims(search);
+}
+
+/* The simulation deletes the release of such an object, but runs none of its hooks. */
+static enum err add_collected_sources(struct rollback *plan, const struct rollback_outcome *outcome)
+{
+    struct object_map_cursor cursor;
+    const struct object *object;
+
+    object_map_seek(&cursor, &outcome->changed, bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        const struct object_key key = lookup_key(object);
+        const struct object *before =
+            gitops_record_is_source(&key) ? rollback_version_in(outcome->before, object) : NULL;
+
+        if (before != NULL && !rollback_is_deleted_in(outcome->planned, before) &&
+            rollback_is_deleted_in(outcome->settled, before)) {
+            TRY(rollback_consequences_add(plan, before,
+                (struct rollback_consequence){.effect = ROLLBACK_HAS_OPERATOR,
+                    .kind = registry_kind_of(outcome->before, &key),
+                    .why = bytes_of_string("what else its deletion causes is not predicted")}));
+        }
+    }
+    return ERR_OK;
 }
 
 enum err rollback_consequences_of_operators(
@@ -136,5 +172,6 @@ enum err rollback_consequences_of_operators(
         }
     }
     object_map_deinit(&search.seen);
-    return err;
+    TRY(err);
+    return add_collected_sources(plan, outcome);
 }

@@ -9,6 +9,7 @@
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "controllers/volume/volume_claim.h"
+#include "history/releases/gitops_tracking_record.h"
 #include "history/rollback/kinds/rollback_trash.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -407,7 +408,8 @@ static bool find_namespaces(const struct search *search, struct object_map *out_
 
         add_namespace(out_namespaces, search->outcome->before,
             is_namespace ? step->key.name : step->key.namespace);
-        is_global |= !is_namespace && !step->kind->is_namespaced &&
+        is_global |= ((!is_namespace && !step->kind->is_namespaced) ||
+                         gitops_record_is_source(&step->key)) &&
                      (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE);
     }
     return is_global;

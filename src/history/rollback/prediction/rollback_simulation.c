@@ -340,11 +340,12 @@ static enum err start_controllers(struct rollback_simulation *simulation, uint64
     const struct reactor *const *all = roster_reactors(&count);
 
     for (int group = 0; group < GROUPS; group++) {
-        const struct reactor *members[CREW_REACTORS_MAX + 1];
+        const struct reactor *members[CREW_REACTORS_MAX + 2];
         uint32_t size = 0;
 
         if (group == GROUP_JUMPING) {
             members[size++] = &rollback_simulation_node;
+            members[size++] = &rollback_simulation_gitops;
         }
         for (uint32_t i = 0; i < count; i++) {
             if (all[i]->simulation == kinds[group]) {

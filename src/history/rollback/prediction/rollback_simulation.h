@@ -5,7 +5,8 @@
  *
  * The simulation is optimistic, because a rollout or scale-down that is blocked now continues when
  * its pods recover: every pod becomes ready, every terminating pod ends, and external finalizers
- * are removed. Jobs never finish, CronJobs see no time pass, and autoscalers have no metrics.
+ * are removed, those of Argo CD and Flux after the deletion of their release. Jobs never finish,
+ * CronJobs see no time pass, and autoscalers have no metrics.
  *
  * Owner    create/destroy.
  * Thread   one at a time. The result is a pure function of the input.
@@ -39,6 +40,9 @@ struct rollback_outcome {
 
 /* Stands in for all nodes and external controllers. */
 extern const struct reactor rollback_simulation_node;
+
+/* Stands in for the deletions of Argo CD and Flux. */
+extern const struct reactor rollback_simulation_gitops;
 
 /* Apply the plan's operations to a copy of `now`. ERR_NO_MEMORY, ERR_TOO_BIG; errors of
  * state_apply(). */

@@ -12,6 +12,7 @@
 #include "controllers/pod_facts.h"
 #include "controllers/reaction.h"
 #include "controllers/volume/volume_trash.h"
+#include "history/releases/gitops_tracking_record.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/prediction/rollback_simulation.h"
 #include "schema/builtin.h"
@@ -47,20 +48,21 @@ static bool is_builtin_finalizer(struct bytes name)
            text_begins(name, "batch.kubernetes.io/");
 }
 
-static enum err finish_deletion(
-    struct tree *tree, const struct schema_kind *kind, struct doc doc, struct reaction *reaction)
+static enum err finish_deletion(struct tree *tree, const struct schema_kind *kind,
+    const struct object_key *key, struct doc doc, struct reaction *reaction)
 {
     const struct doc *finalizers = GET(&doc, Object.metadata.finalizers);
-    struct doc builtin = doc_array();
+    struct doc simulated = doc_array();
     enum err err;
 
     FOR_EACH (finalizer, finalizers) {
-        if (is_builtin_finalizer(doc_bytes(finalizer))) {
-            tree_append(tree, &builtin, *finalizer);
+        if (is_builtin_finalizer(doc_bytes(finalizer)) ||
+            gitops_record_is_finalizer(key, doc_bytes(finalizer))) {
+            tree_append(tree, &simulated, *finalizer);
         }
     }
-    if (builtin.count < tree_count(finalizers)) {
-        doc_path_set(tree, &doc, "metadata finalizers", &builtin);
+    if (simulated.count < tree_count(finalizers)) {
+        doc_path_set(tree, &doc, "metadata finalizers", &simulated);
         TRY(tree->err);
         return reaction_decide(reaction, DECISION_UPDATE, kind, doc);
     }
@@ -104,7 +106,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     }
     kind = registry_kind_of(input->view, &key);
     if (rollback_is_terminating(object)) {
-        return finish_deletion(&tree, kind, doc, out_reaction);
+        return finish_deletion(&tree, kind, &key, doc, out_reaction);
     }
     return kind->builtin == KIND_POD && is_starting(object)
                ? start_pod(input, &tree, doc, out_reaction)

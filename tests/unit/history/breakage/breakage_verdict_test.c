@@ -25,6 +25,9 @@ TEST(what_was_not_checked_is_not_fine)
         {"{uncertain: [a]}", "uncertain"}, {"{notChecked: [a]}", "uncertain"},
         {"{dataLoss: 1}", "breaks"}, {"{dataLoss: 1, deleteData: true}", "fine"},
         {"{refused: 1}", "uncertain"}, {"{incomplete: true}", "uncertain"},
+        {"{consequences: [{effect: delete}]}", "fine"},
+        {"{consequences: [{effect: delete}, {effect: unknown}]}", "uncertain"},
+        {"{omitted: 1}", "uncertain"}, {"{notPredicted: [a]}", "uncertain"},
         {"{breakage: [a], uncertain: [a]}", "breaks"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

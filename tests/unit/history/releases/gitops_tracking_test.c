@@ -38,7 +38,7 @@ static struct gitops_release release_of(const char *text, const char *spec)
     struct gitops_release release;
 
     assert_true(gitops_tracking_parse(bytes_of_string(text), bytes_of_string("default"), &release));
-    assert_null(gitops_tracking_configure(&release, yaml_doc("%s", spec)));
+    gitops_tracking_configure(&release, yaml_doc("%s", spec));
     return release;
 }
 
@@ -50,6 +50,50 @@ TEST(a_release_has_the_settings_of_its_source)
     assert_true(text_is(release_of("flux/b/a", "targetNamespace: c").destination, "c"));
     assert_true(text_is(release_of("argocd/a", "destination: {namespace: c}").destination, "c"));
     assert_true(release_of("argocd/a", "syncPolicy: {automated: {enabled: false}}").prunes);
+}
+
+TEST(only_listed_settings_are_predicted)
+{
+    static const struct {
+        enum gitops_tool tool;
+        const char *spec, *unpredicted;
+    } cases[] = {{GITOPS_FLUX, "{prune: true, interval: 1m}", ""},
+        {GITOPS_FLUX, "{prune: true, kubeConfig: {}}", "kubeConfig"},
+        {GITOPS_ARGO_CD, "syncPolicy: {retry: {}, syncOptions: [PruneLast=true]}", ""},
+        {GITOPS_ARGO_CD, "syncPolicy: {syncOptions: [PruneLast=true, New=true]}", "New=true"},
+        {GITOPS_ARGO_CD, "syncPolicy: {managedNamespaceMetadata: {}}", "managedNamespaceMetadata"},
+        {GITOPS_ARGO_CD, "destination: {name: in-cluster}", ""},
+        {GITOPS_ARGO_CD, "destination: {name: edge}", "destination (another cluster)"},
+        {GITOPS_ARGO_CD, "destination: {server: 'https://a'}", "destination (another cluster)"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_true(
+            text_is(gitops_tracking_unpredicted(cases[i].tool, yaml_doc("%s", cases[i].spec)),
+                cases[i].unpredicted));
+    }
+}
+
+TEST(argo_cd_also_reads_force_and_replace_from_the_live_object)
+{
+#define WITH_OPTION(text) "metadata: {annotations: {argocd.argoproj.io/sync-options: " text "}}"
+    const struct gitops_release release = release_of("argocd/a", "{}");
+    struct tree tree = {.arena = yaml_doc_arena()};
+    struct doc manifest = *yaml_doc("metadata: {name: a}");
+
+    assert_false(gitops_tracking_deploy(&release, &tree, &manifest, NULL).recreates);
+    assert_true(
+        gitops_tracking_deploy(&release, &tree, &manifest, yaml_doc(WITH_OPTION("Force=true")))
+            .recreates);
+    assert_true(text_is(
+        gitops_tracking_deploy(&release, &tree, &manifest, yaml_doc(WITH_OPTION("Replace=true")))
+            .unpredicted,
+        "Replace=true"));
+}
+
+TEST(only_helm_ignores_the_case_of_hook_events)
+{
+    assert_false(gitops_tracking_is_idle_hook(GITOPS_HELM, bytes_of_string("test, Pre-Upgrade")));
+    assert_true(gitops_tracking_is_idle_hook(GITOPS_ARGO_CD, bytes_of_string("Pre-Upgrade")));
 }
 
 TEST(the_instance_label_counts_only_if_argo_cd_wrote_the_object)

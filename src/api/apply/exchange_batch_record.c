@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads what the tool has recorded of a release, as far as the user may (decision 0360). */
+#include "api/apply/exchange_batch_impl.h"
+
+#include "api/encryption/exchange_secret.h"
+#include "api/http/gzip.h"
+#include "base/auto.h"
+#include "base/base64.h"
+#include "base/doc_json.h"
+#include "base/text.h"
+#include "base/try.h"
+#include "controllers/lookup.h"
+#include "schema/builtin.h"
+#include "schema/field/field.h"
+#include "state/registry/type_registry.h"
+#include "state/view_resource.h"
+
+enum { HELM_RELEASE_MAX = 32 << 20 };
+
+/* The release is JSON in gzip in base64 (helm, decodeRelease() in pkg/storage/driver/util.go). */
+static enum err decode_release(
+    struct bytes text, bool is_secret, struct arena *arena, struct doc *out_release)
+{
+    AUTO(buffer_deinit) struct buffer value = {.size_max = HELM_RELEASE_MAX};
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = HELM_RELEASE_MAX};
+    AUTO(buffer_deinit) struct buffer json = {.size_max = HELM_RELEASE_MAX};
+
+    if (is_secret) {
+        TRY(base64_decode(text, &value));
+        text = buffer_bytes(&value);
+    }
+    TRY(base64_decode(text, &packed));
+    TRY(packed.size > 0 ? gzip_decompress(buffer_bytes(&packed), &json) : ERR_MALFORMED);
+    return doc_json_decode(buffer_bytes(&json), arena, out_release, NULL);
+}
+
+/* This fails on a mirror that has only the digests of Secrets. */
+static enum err read_manifest(struct exchange *exchange, const struct schema_kind *kind)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    struct doc stored, release;
+
+    TRY(exchange_open_object(exchange, kind, batch->record.helm, &stored));
+    TRY(decode_release(tree_text(GET(&stored, Secret.data), "release"),
+        kind->builtin == KIND_SECRET, &scratch, &release));
+    return gitops_record_read_manifest(&batch->record, exchange->view, batch->release.key.namespace,
+        tree_text(&release, "manifest"));
+}
+
+/* Flux may keep Helm's records outside the release's namespace. */
+static struct bytes find_storage(struct exchange *exchange)
+{
+    const struct gitops_release *release = &exchange_batch_of(exchange)->release;
+    const struct object *object;
+    struct object_key_range range;
+    struct view_list list;
+
+    if (object_key_range_of(bytes_of_string("helm.toolkit.fluxcd.io"),
+            bytes_of_string("helmreleases"), VIEW_ALL_NAMESPACES, &range) != ERR_OK ||
+        view_list_init(&list, exchange->view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return release->key.namespace;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        const struct bytes storage = gitops_record_helm_storage(object, release);
+        const struct object_key key = lookup_key(object);
+        const struct rollback_scope scope = {.kind = registry_kind_of(exchange->view, &key),
+            .namespace = key.namespace,
+            .name = key.name};
+
+        if (storage.size > 0 && scope.kind != NULL && exchange_batch_may(exchange, "get", &scope)) {
+            return storage;
+        }
+    }
+    return release->key.namespace;
+}
+
+static bool may_read_all(
+    struct exchange *exchange, const struct schema_kind *kind, struct bytes namespace)
+{
+    const struct rollback_scope scope = {.kind = kind, .namespace = namespace};
+
+    return exchange_batch_may(exchange, "list", &scope) &&
+           exchange_batch_may(exchange, "get", &scope);
+}
+
+/* A user who may not read the records is told that deletions may be missing. */
+static void read_helm(struct exchange *exchange)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    struct gitops_record *record = &batch->record;
+    const struct bytes storage = find_storage(exchange);
+    struct object_key key;
+
+    if (!may_read_all(exchange, builtin_kind(KIND_SECRET), storage) ||
+        !may_read_all(exchange, builtin_kind(KIND_CONFIG_MAP), storage)) {
+        return;
+    }
+    gitops_record_find_helm(record, exchange->view, storage, batch->release.key.name);
+    if (record->is_pending) {
+        exchange_batch_add_unchecked(exchange, "release",
+            bytes_of_string("Helm refuses an upgrade until the release's pending operation ends"));
+    }
+    if (record->helm != NULL &&
+        object_key_decode(object_key_encoded(record->helm), &key) == ERR_OK &&
+        read_manifest(exchange, registry_kind_of(exchange->view, &key)) != ERR_OK) {
+        object_map_deinit(&record->objects);
+        record->has_unknown_kind = false;
+        tree_append(&exchange->past.back.rollback->writing.tree, &batch->warnings,
+            doc_text("Helm's last manifest cannot be read here, so the release's objects are "
+                     "found by their annotations"));
+    }
+}
+
+void exchange_batch_read_record(struct exchange *exchange)
+{
+    struct exchange_batch *batch = exchange_batch_of(exchange);
+    struct doc source;
+
+    if (batch->release_omission.size > 0) {
+        exchange_batch_add_unchecked(exchange, "release", batch->release_omission);
+    }
+    if (batch->release.tool == GITOPS_HELM) {
+        read_helm(exchange);
+    } else if (exchange_batch_read_source(exchange, exchange->view, &source)) {
+        gitops_record_read_status(&batch->record, exchange->view, tree_at(&source, "status"));
+    }
+    if (batch->record.has_unknown_kind) {
+        exchange_batch_add_unchecked(exchange, "release",
+            bytes_of_string("the release has an object whose kind or API version is not served, "
+                            "so the tool may fail"));
+    }
+}

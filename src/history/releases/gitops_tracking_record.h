@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The objects that Helm, Argo CD and Flux have recorded for a release. The tools delete by these
+ * records, which can disagree with the labels and annotations of the objects.
+ *
+ * Owner    the caller's storage; a zeroed record is unknown. It holds references to its objects.
+ * Thread   any: pure functions. The caller checks that the user may read what it passes in.
+ */
+#ifndef HISTORY_RELEASES_GITOPS_TRACKING_RECORD_H
+#define HISTORY_RELEASES_GITOPS_TRACKING_RECORD_H
+
+#include "history/releases/gitops_tracking.h"
+#include "state/view.h"
+
+struct gitops_record {
+    bool is_known;
+    bool has_unknown_kind;     /* It lists a kind or version that is not served. */
+    bool is_pending;           /* Helm refuses an upgrade, because an operation is under way. */
+    struct object_map objects; /* The listed objects that exist. */
+    /* The Secret or ConfigMap with the manifest that Helm's next upgrade starts from; or NULL. */
+    struct object *helm;
+};
+
+/* What the tool does with an object that its manifests no longer have, unless an option keeps it.
+ */
+enum gitops_membership {
+    GITOPS_OUTSIDE,  /* It leaves the object alone. */
+    GITOPS_MEMBER,   /* It deletes the object. */
+    GITOPS_PROBABLE, /* The object has the release's marks, but no record confirms them. */
+    GITOPS_POSSIBLE  /* The object lacks the marks, but the tool may still delete it. */
+};
+
+void gitops_record_deinit(struct gitops_record *record);
+
+/* The namespace of Helm's records, if Flux's `helm_release` has deployed `release`; else empty. It
+ * points into the object. */
+struct bytes gitops_record_helm_storage(
+    const struct object *helm_release, const struct gitops_release *release);
+
+/* Set `helm` and `is_pending` from the labels of the records of the release `name`. */
+void gitops_record_find_helm(struct gitops_record *record, const struct view *view,
+    struct bytes storage_namespace, struct bytes name);
+
+/* Read the YAML `manifest` of a Helm release in `namespace`. After an error of doc_yaml_decode(),
+ * the record is unknown. */
+MUST_USE enum err gitops_record_read_manifest(struct gitops_record *record, const struct view *view,
+    struct bytes namespace, struct bytes manifest);
+
+/* Read the `status` of an Application, Kustomization or HelmRelease, which may be NULL. */
+void gitops_record_read_status(
+    struct gitops_record *record, const struct view *view, const struct doc *status);
+
+/* A quick test. If it is false, the object is GITOPS_OUTSIDE. */
+bool gitops_record_may_have(const struct gitops_record *record,
+    const struct gitops_release *release, const struct object *object);
+
+/* `live` has the metadata of `object`. */
+enum gitops_membership gitops_record_membership(const struct gitops_record *record,
+    const struct gitops_release *release, const struct view *view, const struct object *object,
+    const struct doc *live);
+
+/* An entry of Flux's inventory. */
+struct gitops_inventory_id {
+    struct bytes namespace, name, group, kind;
+};
+
+/* Split "NAMESPACE_NAME_GROUP_KIND". The parts point into `text` or belong to the arena. False if
+ * it is malformed, or the arena is full. */
+bool gitops_record_split_id(
+    struct bytes text, struct arena *arena, struct gitops_inventory_id *out_id);
+
+/* -- gitops_tracking_record_deletion.c --------------------------------------------------------- */
+
+/* Whether this is the key of an Application, Kustomization or HelmRelease. */
+bool gitops_record_is_source(const struct object_key *key);
+
+/* Whether the tool deletes the release of the object with `key` before it removes this finalizer.
+ */
+bool gitops_record_is_finalizer(const struct object_key *key, struct bytes finalizer);
+
+/* Whether that finalizer deletes anything, given the `spec` of the object that has it. */
+bool gitops_record_deletes_release(enum gitops_tool tool, const struct doc *spec);
+
+/* Add the objects to `out_objects` that the tool deletes along with `source`, the document of
+ * `key`, if that has such a finalizer. Terminating objects are left out. ERR_NO_MEMORY,
+ * ERR_TOO_BIG, ERR_CORRUPT. */
+MUST_USE enum err gitops_record_find_deletions(const struct view *view,
+    const struct object_key *key, const struct doc *source, struct object_map *out_objects);
+
+#endif

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What Argo CD and Flux delete along with an Application, Kustomization or HelmRelease. Where a
+ * setting is unknown, the object counts as deleted.
+ */
+#include "history/releases/gitops_tracking_impl.h"
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/try.h"
+#include "controllers/lookup.h"
+#include "history/releases/gitops_tracking_record.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "state/registry/type_registry.h"
+
+enum { SCRATCH_MAX = 64 << 20 };
+
+struct deletion {
+    const struct view *view;
+    const struct object_key *key;
+    const struct doc *spec;
+    struct gitops_release release;
+    struct gitops_record record;
+};
+
+static void deletion_deinit(struct deletion *deletion)
+{
+    gitops_record_deinit(&deletion->record);
+}
+
+static bool is_resource(const struct object_key *key, const char *group, const char *resource)
+{
+    return text_is(key->group, group) && text_is(key->resource, resource);
+}
+
+static enum gitops_tool tool_of(const struct object_key *key)
+{
+    if (is_resource(key, "argoproj.io", "applications")) {
+        return GITOPS_ARGO_CD;
+    }
+    if (is_resource(key, "kustomize.toolkit.fluxcd.io", "kustomizations")) {
+        return GITOPS_FLUX;
+    }
+    return is_resource(key, "helm.toolkit.fluxcd.io", "helmreleases") ? GITOPS_HELM : GITOPS_NONE;
+}
+
+bool gitops_record_is_source(const struct object_key *key)
+{
+    return tool_of(key) != GITOPS_NONE;
+}
+
+/* argo-cd, docs/user-guide/app_deletion.md. The name may end in a propagation policy. */
+bool gitops_record_is_finalizer(const struct object_key *key, struct bytes finalizer)
+{
+    if (tool_of(key) == GITOPS_ARGO_CD) {
+        return text_begins(finalizer, "resources-finalizer.argocd.argoproj.io");
+    }
+    return tool_of(key) != GITOPS_NONE && text_is(finalizer, "finalizers.fluxcd.io");
+}
+
+/* kustomize-controller, finalizerShouldDeleteResources() in kustomization_controller.go;
+ * helm-controller, reconcileDelete() in helmrelease_controller.go. */
+bool gitops_record_deletes_release(enum gitops_tool tool, const struct doc *spec)
+{
+    const struct bytes policy = tree_text(spec, "deletionPolicy");
+
+    if (tool == GITOPS_ARGO_CD) {
+        return true;
+    }
+    if (tree_is_true(spec, "suspend")) {
+        return false;
+    }
+    if (tool == GITOPS_FLUX && (policy.size == 0 || text_is(policy, "MirrorPrune"))) {
+        return tree_at(spec, "prune") == NULL || tree_is_true(spec, "prune");
+    }
+    return !text_is(policy, "Orphan");
+}
+
+/* argo-cd, shouldBeDeleted() in controller/appcontroller.go. */
+static bool is_kept_by_argo_cd(
+    const struct deletion *deletion, const struct object *object, const struct doc *live)
+{
+    struct bytes option = gitops_option_of_object(live, "Delete");
+
+    if (option.size == 0) {
+        option = gitops_option_of_application(deletion->spec, "Delete");
+    }
+    return text_is(option, "false") || text_is(lookup_key(object).resource, GITOPS_DEFINITIONS) ||
+           text_is(gitops_annotation(live, "helm.sh/resource-policy"), "keep");
+}
+
+/* The inventory also has the chart's crds/, which lack Helm's annotations and stay
+ * (helm-controller, AddCRDs() in internal/inventory/inventory.go). */
+static bool is_uninstalled(
+    const struct deletion *deletion, const struct object *object, const struct doc *live)
+{
+    const bool is_annotated = gitops_annotation(live, HELM_NAME).size > 0;
+    struct object_owner owner;
+
+    if (deletion->record.is_known && tree_at(deletion->spec, "kubeConfig") == NULL) {
+        return is_annotated || !text_is(lookup_key(object).resource, GITOPS_DEFINITIONS);
+    }
+    return is_annotated && !object_peek_controller(object, &owner) &&
+           bytes_are_equal(
+               gitops_label(live, "helm.toolkit.fluxcd.io/name"), deletion->key->name) &&
+           bytes_are_equal(
+               gitops_label(live, "helm.toolkit.fluxcd.io/namespace"), deletion->key->namespace);
+}
+
+static bool is_deleted(
+    const struct deletion *deletion, const struct object *object, const struct doc *live)
+{
+    const struct gitops_release *release = &deletion->release;
+
+    if (release->tool == GITOPS_ARGO_CD ? is_kept_by_argo_cd(deletion, object, live)
+                                        : gitops_tracking_why_kept(release, live) != NULL) {
+        return false;
+    }
+    if (release->tool == GITOPS_HELM) {
+        return is_uninstalled(deletion, object, live);
+    }
+    switch (gitops_record_membership(&deletion->record, release, deletion->view, object, live)) {
+    case GITOPS_OUTSIDE:
+        return false;
+    case GITOPS_POSSIBLE:
+        return !gitops_tracking_is_remote(deletion->spec);
+    default:
+        return true;
+    }
+}
+
+static enum err add_deleted(const struct deletion *deletion, struct object_map *out_objects)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
+    const struct gitops_record *record = &deletion->record;
+    struct object_map_cursor cursor;
+    struct object *object;
+
+    object_map_seek(&cursor, record->is_known ? &record->objects : view_map(deletion->view),
+        bytes_of_string(""));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        const struct object_key key = lookup_key(object);
+        const struct schema_kind *kind = NULL;
+        struct doc live;
+
+        if (gitops_record_may_have(record, &deletion->release, object) &&
+            !object_peek_has(object, "metadata", "deletionTimestamp")) {
+            kind = registry_kind_of(deletion->view, &key);
+        }
+        if (kind == NULL) {
+            continue;
+        }
+        arena_reset(&scratch);
+        TRY(object_doc_of(object, kind, OBJECT_DOC_METADATA, &scratch, &live));
+        if (is_deleted(deletion, object, &live)) {
+            object_unref(object_map_put(out_objects, object_ref(object)));
+        }
+    }
+    return ERR_OK;
+}
+
+enum err gitops_record_find_deletions(const struct view *view, const struct object_key *key,
+    const struct doc *source, struct object_map *out_objects)
+{
+    const struct doc *status = tree_at(source, "status");
+    const struct bytes home = tree_text(status, "controllerNamespace");
+    AUTO(deletion_deinit)
+    struct deletion deletion = {.view = view,
+        .key = key,
+        .spec = tree_at(source, "spec"),
+        .release = {.tool = tool_of(key), .key = *key, .prunes = true}};
+
+    if (!gitops_record_deletes_release(deletion.release.tool, deletion.spec)) {
+        return ERR_OK;
+    }
+    /* Argo CD omits its own namespace from its marks. */
+    if (deletion.release.tool == GITOPS_ARGO_CD &&
+        (home.size == 0 || bytes_are_equal(home, key->namespace))) {
+        deletion.release.key.namespace = bytes_of(NULL, 0);
+    }
+    gitops_record_read_status(&deletion.record, view, status);
+    return add_deleted(&deletion, out_objects);
+}

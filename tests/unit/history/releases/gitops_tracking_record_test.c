@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Flux's controllers cannot be installed, so the expectations are written from their source. */
+#include "history/releases/gitops_tracking_record.h"
+
+#include "base/text.h"
+#include "state/level.h"
+#include "support/rollback_rig.h"
+#include "support/yaml_doc.h"
+#include "unit/unit.h"
+
+#define RIG_TEST(name) TEST_WITH(name, rollback_rig_setup, rollback_rig_teardown)
+#define TEXT(...) ((const char *)text_format(&rollback_rig.arena, __VA_ARGS__).base)
+#define FINALIZER "finalizers: [finalizers.fluxcd.io]"
+#define LABELS(tool)                                                                               \
+    "labels: {" tool ".toolkit.fluxcd.io/name: app, " tool ".toolkit.fluxcd.io/namespace: shop}"
+#define ENTRY(name) "{id: shop_" name "__ConfigMap, v: v1}"
+
+TEST(an_inventory_id_has_four_parts)
+{
+    static const char *const malformed[] = {"", "a", "a_b_c", "a__b_c"};
+    struct gitops_inventory_id id;
+
+    assert_true(gitops_record_split_id(
+        bytes_of_string("_system__a_b_rbac.authorization.k8s.io_ClusterRole"), yaml_doc_arena(),
+        &id));
+    assert_int_equal(id.namespace.size, 0);
+    assert_true(text_is(id.name, "system:a_b"));
+    assert_true(text_is(id.group, "rbac.authorization.k8s.io"));
+    assert_true(text_is(id.kind, "ClusterRole"));
+    for (size_t i = 0; i < sizeof malformed / sizeof malformed[0]; i++) {
+        assert_false(gitops_record_split_id(bytes_of_string(malformed[i]), yaml_doc_arena(), &id));
+    }
+}
+
+struct source {
+    const char *tool, *kind, *plural;
+};
+
+static const struct source kustomization = {"kustomize", "Kustomization", "kustomizations"};
+static const struct source helm_release = {"helm", "HelmRelease", "helmreleases"};
+
+static void define(const struct source *source)
+{
+    api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "test", LEVEL_NEWEST);
+    rollback_rig_create(TEXT("crd/%s.%s.toolkit.fluxcd.io", source->plural, source->tool),
+        TEXT(
+            "spec: {group: %s.toolkit.fluxcd.io, scope: Namespaced, names: {plural: %s, kind: %s}, "
+            "versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: "
+            "{type: object, x-kubernetes-preserve-unknown-fields: true}}}]}",
+            source->tool, source->plural, source->kind));
+}
+
+static void apply(const char *path, const char *manager, const char *yaml)
+{
+    api_answer_deinit(&rollback_rig.answer);
+    api_rig_request(&rollback_rig.api, "PATCH", TEXT("%s?fieldManager=%s", path, manager),
+        "Content-Type: application/apply-patch+yaml\r\n", bytes_of_string(yaml),
+        &rollback_rig.answer);
+    assert_in_range(rollback_rig.answer.code, 200, 201);
+}
+
+static void create_member(const char *name, const char *metadata)
+{
+    apply(TEXT("/api/v1/namespaces/shop/configmaps/%s", name), "kustomize-controller",
+        TEXT("{apiVersion: v1, kind: ConfigMap, metadata: {name: %s, %s}}", name, metadata));
+}
+
+/* Write the source "app", and preview the rollback of its creation. Returns the consequences. */
+static const char *preview(const struct source *source, const char *metadata, const char *content)
+{
+    apply(
+        TEXT("/apis/%s.toolkit.fluxcd.io/v1/namespaces/shop/%s/app", source->tool, source->plural),
+        "kubectl",
+        TEXT("{apiVersion: %s.toolkit.fluxcd.io/v1, kind: %s, metadata: {name: app, %s}, %s}",
+            source->tool, source->kind, metadata, content));
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"dryRun\":true", 200);
+    assert_false(rollback_rig_says("\"fine\""));
+    return rollback_rig_listed("consequences");
+}
+
+RIG_TEST(a_kustomization_deletes_what_its_inventory_and_the_labels_agree_on)
+{
+#define INVENTORY                                                                                  \
+    ", status: {inventory: {entries: [" ENTRY("a") ", " ENTRY("kept") ", " ENTRY("moved") "]}}"
+    static const char *const keeping[] = {"spec: {prune: false}" INVENTORY,
+        "spec: {prune: true, suspend: true}" INVENTORY,
+        "spec: {prune: true, deletionPolicy: Orphan}" INVENTORY};
+    const char *none = "unknown kustomization/app";
+    const char *one = "delete configmap/a, unknown kustomization/app";
+
+    define(&kustomization);
+    create_member("a", LABELS("kustomize"));
+    create_member(
+        "kept", LABELS("kustomize") ", annotations: {kustomize.toolkit.fluxcd.io/prune: disabled}");
+    create_member("moved", "");
+    create_member("unlisted", LABELS("kustomize"));
+    rollback_rig_mark();
+    assert_string_equal(preview(&kustomization, "", "spec: {prune: true}" INVENTORY), none);
+    assert_string_equal(preview(&kustomization, FINALIZER, "spec: {prune: true}" INVENTORY), one);
+    assert_string_equal(preview(&kustomization, FINALIZER,
+                            "spec: {prune: false, deletionPolicy: Delete}" INVENTORY),
+        one);
+    for (size_t i = 0; i < sizeof keeping / sizeof keeping[0]; i++) {
+        assert_string_equal(preview(&kustomization, FINALIZER, keeping[i]), none);
+    }
+}
+
+RIG_TEST(a_helm_release_is_uninstalled)
+{
+#define MARKS LABELS("helm") ", annotations: {meta.helm.sh/release-name: app"
+#define LISTED "status: {inventory: {entries: [" ENTRY("kept") ", " ENTRY("moved") "]}}"
+    define(&helm_release);
+    create_member("a", MARKS "}");
+    create_member("copy", LABELS("helm"));
+    create_member("kept", MARKS ", helm.sh/resource-policy: keep}");
+    create_member("moved", "");
+    rollback_rig_mark();
+    assert_string_equal(preview(&helm_release, FINALIZER, "spec: {}"),
+        "delete configmap/a, unknown helmrelease/app");
+    assert_string_equal(preview(&helm_release, FINALIZER, LISTED),
+        "delete configmap/moved, unknown helmrelease/app");
+    assert_string_equal(preview(&helm_release, FINALIZER, "spec: {kubeConfig: {}}, " LISTED),
+        "unknown helmrelease/app");
+    assert_string_equal(
+        preview(&helm_release, FINALIZER, "spec: {suspend: true}"), "unknown helmrelease/app");
+}
+
+RIG_TEST(a_rollback_that_uninstalls_a_claim_needs_a_confirmation)
+{
+    const char *entries = "{id: shop_d-db-0__PersistentVolumeClaim, v: v1}, "
+                          "{id: shop_db_apps_StatefulSet, v: v1}";
+
+    define(&helm_release);
+    rollback_rig_create_set(1, "");
+    for (int i = 0; i < 300; i++) { /* The claim is beyond the first batch of deletions. */
+        create_member(TEXT("c%d", i), "");
+        entries = TEXT("%s, " ENTRY("c%d"), entries, i);
+    }
+    rollback_rig_mark();
+    assert_non_null(strstr(
+        preview(&helm_release, FINALIZER, TEXT("status: {inventory: {entries: [%s]}}", entries)),
+        "deleteData persistentvolumeclaim/d-db-0"));
+    rollback_rig_ask(ROLLBACK_RIG_SHOP, 409);
+    assert_true(rollback_rig_says("--delete-data"));
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"deleteData\":true", 200);
+}
