@@ -135,7 +135,7 @@ target_link_libraries(deps_http INTERFACE PkgConfig::NGHTTP2 PkgConfig::ZLIB Pkg
 add_library(deps_lmdb INTERFACE)
 target_link_libraries(deps_lmdb INTERFACE ${LMDB_LIBRARY} ${XXHASH_LIBRARY})
 add_library(deps_pack INTERFACE)
-target_link_libraries(deps_pack INTERFACE PkgConfig::ZSTD)
+target_link_libraries(deps_pack INTERFACE PkgConfig::ZSTD PkgConfig::ZLIB)
 add_library(deps_hash INTERFACE)
 target_link_libraries(deps_hash INTERFACE ${XXHASH_LIBRARY})
 add_library(deps_raft INTERFACE)

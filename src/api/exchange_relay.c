@@ -9,6 +9,7 @@
 #include "api/http/html_links.h"
 #include "api/identity/proxy_headers.h"
 #include "base/auto.h"
+#include "base/compression.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "state/fork.h"
@@ -225,7 +226,7 @@ static void send_page(struct exchange *exchange, struct bytes page)
     AUTO(buffer_deinit) struct buffer rewritten = {.size_max = (size_t)4 * EXCHANGE_RELAY_PAGE_MAX};
     const struct html_links links = links_of(exchange);
     bool is_gzipped = exchange->relay.is_gzipped;
-    enum err err = is_gzipped ? gzip_decompress(page, &plain) : ERR_OK;
+    enum err err = is_gzipped ? compression_gunzip(page, &plain) : ERR_OK;
 
     if (err == ERR_OK) {
         err = html_links_rewrite(&links, is_gzipped ? buffer_bytes(&plain) : page, &rewritten);

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/compression.h"
 
+#define ZLIB_CONST
+#include <zlib.h>
 #include <zstd.h>
 
 #include "base/auto.h"
+#include "base/try.h"
 
-enum { LEVEL = 1 };
+enum { LEVEL = 1, GZIP_WINDOW_BITS = MAX_WBITS + 16, CHUNK_SIZE = 16 << 10 };
 
 static void context_free(ZSTD_DCtx **context)
 {
@@ -63,4 +66,25 @@ uint64_t compression_size(struct bytes packed)
     unsigned long long claimed = ZSTD_getFrameContentSize(packed.base, packed.size);
 
     return claimed == ZSTD_CONTENTSIZE_ERROR || claimed == ZSTD_CONTENTSIZE_UNKNOWN ? 0 : claimed;
+}
+
+enum err compression_gunzip(struct bytes compressed, struct buffer *out)
+{
+    z_stream stream = {.next_in = compressed.base, .avail_in = (uInt)compressed.size};
+    uint8_t chunk[CHUNK_SIZE];
+    enum err err;
+    int status;
+
+    if (inflateInit2(&stream, GZIP_WINDOW_BITS) != Z_OK) {
+        return ERR_NO_MEMORY;
+    }
+    do {
+        stream.next_out = chunk;
+        stream.avail_out = sizeof chunk;
+        status = inflate(&stream, Z_NO_FLUSH);
+        err = buffer_append(out, chunk, sizeof chunk - stream.avail_out);
+    } while (err == ERR_OK && status == Z_OK && stream.avail_out == 0);
+    (void)inflateEnd(&stream);
+    TRY(err);
+    return status != Z_STREAM_END || stream.avail_in > 0 ? ERR_MALFORMED : ERR_OK;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * zstd compression, as a single frame that records the uncompressed size.
+ * zstd compression, as a single frame that records the uncompressed size, and reading of gzip.
  *
  * Thread   any: pure functions.
  * Format   https://www.rfc-editor.org/rfc/rfc8878
@@ -21,5 +21,9 @@ MUST_USE enum err compression_unpack(struct bytes packed, size_t size_max, struc
 
 /* The unpacked size that `packed` declares; 0 if it declares none. */
 uint64_t compression_size(struct bytes packed);
+
+/* Append the data of a gzip stream (RFC 1952). ERR_MALFORMED, ERR_NO_MEMORY; ERR_TOO_BIG at the
+ * limit of `out`, which then has the start of the data. */
+MUST_USE enum err compression_gunzip(struct bytes compressed, struct buffer *out);
 
 #endif

@@ -87,7 +87,8 @@ def find_by_keys(view):
     expect(view.text(), "ann", "kubectl patch", "blue", "red", EVIL)
     view.press("Escape")
     view.wait("return document.querySelector('.side[hidden]')")
-    if not view.run("return document.images.length + document.title").startswith("0reckon"):
+    title = view.run("return document.images.length + document.title")
+    if not title.startswith("0Changes · reckon"):
         raise SystemExit("users' text became HTML")
 
 
@@ -226,8 +227,8 @@ def check_strangers(page):
 
 def check_complaints(view):
     """The console has no error, such as a violation of the content security policy."""
-    # The page expects these errors: the history is short, and the server is not a mirror.
-    expected = re.compile(r"/record/(history|diff)\?.* 410 |/record/mirror .* 404 ")
+    # The page expects this error, because the history is short.
+    expected = re.compile(r"/record/(history|diff)\?.* 410 ")
     complaints = [line for line in view.complaints() if not expected.search(line)]
     if complaints:
         raise SystemExit("the browser complains:\n" + "\n".join(complaints))

@@ -16,7 +16,7 @@ from tests.e2e.machine import TOP
 from tests.support.polling import TIMEOUT_S, Timeout, wait_for
 
 KEYS = {"ArrowUp": "\ue013", "ArrowDown": "\ue015", "Enter": "\ue007", "Escape": "\ue00c",
-        "Tab": "\ue004", "End": "\ue010", "Home": "\ue011"}
+        "Tab": "\ue004", "End": "\ue010", "Home": "\ue011", "ArrowLeft": "\ue012"}
 BUTTON_DOWN, BUTTON_UP = ({"type": name, "button": 0} for name in ("pointerDown", "pointerUp"))
 FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
          "--disable-background-networking", "--disable-component-update", "--hide-scrollbars"]

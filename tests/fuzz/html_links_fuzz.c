@@ -4,6 +4,7 @@
 #include "api/http/html_links.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/compression.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size);
 
@@ -16,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
     /* The prefix is as long as the origin that it may replace. */
     CHECK(html_links_rewrite(&links, page, &out) != ERR_OK || out.size >= size);
     buffer_clear(&out);
-    (void)!gzip_decompress(page, &out);
+    (void)!compression_gunzip(page, &out);
     (void)gzip_is_accepted(page);
     return 0;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a redaction reads: any text, a tombstone, a body that is masked, and a delta for a stub. */
-#include "api/http/gzip.h"
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/compression.h"
 #include "history/redact/entry_filter.h"
 #include "history/redact/tombstone.h"
 #include "history/redact/value_search.h"
@@ -25,7 +25,7 @@ static void search_text(struct bytes text)
     static struct value_set set;
     static struct value_search_cache cache;
     struct value_search search = {
-        .values = &set, .mode = VALUE_SET_WORD, .gunzip = gzip_decompress};
+        .values = &set, .mode = VALUE_SET_WORD, .gunzip = compression_gunzip};
     enum err result;
 
     if (set.values.count == 0) {
@@ -59,7 +59,7 @@ static void filter_body(struct bytes body)
         value_set_init(&set, 1 << 20);
         CHECK(value_set_add(&set, bytes_of_string("swordfish")) == ERR_OK);
         CHECK(entry_filter_init(&filter,
-                  &(struct value_search){.values = &set, .gunzip = gzip_decompress}) == ERR_OK);
+                  &(struct value_search){.values = &set, .gunzip = compression_gunzip}) == ERR_OK);
         CHECK(entry_header_encode(&(struct entry_header){.kind = COMMAND_OBJECTS}, &header) ==
               ERR_OK);
     }

@@ -27,7 +27,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
         CHECK(reference.tool == GITOPS_NONE ? reference.revision != 0 : reference.name.size > 0);
     }
     CHECK(repository.size == 0 || memchr(repository.base, '@', repository.size) == NULL);
-    CHECK(link.size == 0 || text_begins(link, "https://"));
+    CHECK(link.size == 0 || text_begins(link, "https://") || text_begins(link, "http://"));
     for (size_t i = 0; i < link.size; i++) {
         CHECK(link.base[i] > ' ' && link.base[i] < 0x7f);
         CHECK(strchr("\"'<>()[]\\`@?#", link.base[i]) == NULL);

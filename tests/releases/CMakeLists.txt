@@ -12,6 +12,7 @@ function(releases_test name script)
 endfunction()
 
 releases_test(history history_test.py)
+releases_test(log log_test.py)
 releases_test(ordinary-work ordinary_work_test.py)
 if(RECKON_LONG)
     releases_test(ordinary-work-long ordinary_work_test.py --minutes 10)

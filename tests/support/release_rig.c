@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "support/release_rig.h"
 
+#include "api/http/gzip.h"
 #include "base/auto.h"
+#include "base/base64.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "state/mirror.h"
@@ -83,6 +85,19 @@ uint64_t release_rig_helm(const char *name, int number, const char *status)
                      FORMAT("metadata: {labels: {owner: helm, name: %s, version: '%d', status: %s},"
                             " managedFields: [{manager: Helm}]}, data: {release: dmFsdWVz}",
                          name, number, status));
+}
+
+const char *release_rig_pack(const char *json, bool is_secret)
+{
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = OBJECT_BODY_MAX};
+    AUTO(buffer_deinit) struct buffer once = {.size_max = OBJECT_BODY_MAX};
+    AUTO(buffer_deinit) struct buffer twice = {.size_max = OBJECT_BODY_MAX};
+
+    CHECK(buffer_append(&packed, json, strlen(json)) == ERR_OK);
+    CHECK(gzip_compress(&packed) == ERR_OK);
+    CHECK(base64_encode(buffer_bytes(&packed), &once) == ERR_OK);
+    CHECK(base64_encode(buffer_bytes(&once), &twice) == ERR_OK);
+    return FORMAT("%.*s", TEXT_OF(buffer_bytes(is_secret ? &twice : &once)));
 }
 
 uint64_t release_rig_member(const char *release, const char *name, const char *value)

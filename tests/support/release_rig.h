@@ -35,6 +35,9 @@ uint64_t release_rig_delete(const char *key);
 /* Write Helm's record in the namespace "prod". A NULL status deletes it. */
 uint64_t release_rig_helm(const char *name, int number, const char *status);
 
+/* The value of the key `release` in a Helm record with this JSON, as a client sends it. */
+const char *release_rig_pack(const char *json, bool is_secret);
+
 /* Write a ConfigMap in "prod" that belongs to a Helm release. */
 uint64_t release_rig_member(const char *release, const char *name, const char *value);
 

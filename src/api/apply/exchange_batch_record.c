@@ -3,13 +3,11 @@
 #include "api/apply/exchange_batch_impl.h"
 
 #include "api/encryption/exchange_secret.h"
-#include "api/http/gzip.h"
 #include "base/auto.h"
-#include "base/base64.h"
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/try.h"
-#include "controllers/lookup.h"
+#include "history/releases/helm_payload.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/registry/type_registry.h"
@@ -17,33 +15,17 @@
 
 enum { HELM_RELEASE_MAX = 32 << 20 };
 
-/* The release is JSON in gzip in base64 (helm, decodeRelease() in pkg/storage/driver/util.go). */
-static enum err decode_release(
-    struct bytes text, bool is_secret, struct arena *arena, struct doc *out_release)
-{
-    AUTO(buffer_deinit) struct buffer value = {.size_max = HELM_RELEASE_MAX};
-    AUTO(buffer_deinit) struct buffer packed = {.size_max = HELM_RELEASE_MAX};
-    AUTO(buffer_deinit) struct buffer json = {.size_max = HELM_RELEASE_MAX};
-
-    if (is_secret) {
-        TRY(base64_decode(text, &value));
-        text = buffer_bytes(&value);
-    }
-    TRY(base64_decode(text, &packed));
-    TRY(packed.size > 0 ? gzip_decompress(buffer_bytes(&packed), &json) : ERR_MALFORMED);
-    return doc_json_decode(buffer_bytes(&json), arena, out_release, NULL);
-}
-
 /* This fails on a mirror that has only the digests of Secrets. */
 static enum err read_manifest(struct exchange *exchange, const struct schema_kind *kind)
 {
     AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
+    AUTO(buffer_deinit) struct buffer json = {.size_max = HELM_RELEASE_MAX};
     struct exchange_batch *batch = exchange_batch_of(exchange);
     struct doc stored, release;
 
     TRY(exchange_open_object(exchange, kind, batch->record.helm, &stored));
-    TRY(decode_release(tree_text(GET(&stored, Secret.data), "release"),
-        kind->builtin == KIND_SECRET, &scratch, &release));
+    TRY(helm_payload_unpack(&stored, kind->builtin == KIND_SECRET, &json));
+    TRY(doc_json_decode(buffer_bytes(&json), &scratch, &release, NULL));
     return gitops_record_read_manifest(&batch->record, exchange->view, batch->release.key.namespace,
         tree_text(&release, "manifest"));
 }
@@ -63,12 +45,16 @@ static struct bytes find_storage(struct exchange *exchange)
     }
     while ((object = view_list_next(&list)) != NULL) {
         const struct bytes storage = gitops_record_helm_storage(object, release);
-        const struct object_key key = lookup_key(object);
-        const struct rollback_scope scope = {.kind = registry_kind_of(exchange->view, &key),
+        struct rollback_scope scope;
+        struct object_key key;
+
+        if (storage.size == 0 || object_key_decode(object_key_encoded(object), &key) != ERR_OK) {
+            continue;
+        }
+        scope = (struct rollback_scope){.kind = registry_kind_of(exchange->view, &key),
             .namespace = key.namespace,
             .name = key.name};
-
-        if (storage.size > 0 && scope.kind != NULL && exchange_batch_may(exchange, "get", &scope)) {
+        if (scope.kind != NULL && exchange_batch_may(exchange, "get", &scope)) {
             return storage;
         }
     }

@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/http/gzip.h"
 
-#define ZLIB_CONST
 #include <isa-l/igzip_lib.h>
 #include <stdlib.h>
-#include <zlib.h>
 
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/try.h"
 
-enum { GZIP_WINDOW_BITS = MAX_WBITS + 16, CHUNK_SIZE = 16 << 10 };
+enum { CHUNK_SIZE = 16 << 10 };
 
 struct gzip_writer {
     struct isal_zstream stream;
@@ -89,25 +87,4 @@ enum err gzip_compress(struct buffer *buffer)
     AUTO(gzip_writer_destroy) struct gzip_writer *writer = gzip_writer_create();
 
     return writer == NULL ? ERR_NO_MEMORY : gzip_writer_compress(writer, buffer, true);
-}
-
-enum err gzip_decompress(struct bytes compressed, struct buffer *out)
-{
-    z_stream stream = {.next_in = compressed.base, .avail_in = (uInt)compressed.size};
-    uint8_t chunk[CHUNK_SIZE];
-    enum err err;
-    int status;
-
-    if (inflateInit2(&stream, GZIP_WINDOW_BITS) != Z_OK) {
-        return ERR_NO_MEMORY;
-    }
-    do {
-        stream.next_out = chunk;
-        stream.avail_out = sizeof chunk;
-        status = inflate(&stream, Z_NO_FLUSH);
-        err = buffer_append(out, chunk, sizeof chunk - stream.avail_out);
-    } while (err == ERR_OK && status == Z_OK && stream.avail_out == 0);
-    (void)inflateEnd(&stream);
-    TRY(err);
-    return status != Z_STREAM_END || stream.avail_in > 0 ? ERR_MALFORMED : ERR_OK;
 }

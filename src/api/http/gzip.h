@@ -29,8 +29,4 @@ MUST_USE enum err gzip_writer_compress(
 /* Replace the contents of `buffer` with a complete gzip stream. On failure it is unchanged. */
 MUST_USE enum err gzip_compress(struct buffer *buffer);
 
-/* Append the decompressed data, up to the limit of `out`. Fails with ERR_MALFORMED, ERR_TOO_BIG or
- * ERR_NO_MEMORY. */
-MUST_USE enum err gzip_decompress(struct bytes compressed, struct buffer *out);
-
 #endif

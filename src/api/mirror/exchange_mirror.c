@@ -232,6 +232,11 @@ void exchange_mirror_status(struct exchange *exchange)
         return;
     }
     tree.err = mirror_read(view, &exchange->arena, &status);
+    if (tree.err == ERR_NOT_FOUND && exchange->past.request->optional) {
+        buffer_clear(&exchange->reply.body);
+        exchange_answer_body(exchange, 204, NULL);
+        return;
+    }
     if (tree.err == ERR_NOT_FOUND) {
         exchange_refuse(exchange, 404, "NotFound", "this cluster is not a mirror");
         return;

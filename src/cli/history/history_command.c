@@ -18,6 +18,7 @@
 #include "cli/history/queries/coverage_notes.h"
 #include "cli/output/pager_linux.h"
 #include "cli/output/shown_print.h"
+#include "cli/output/word_wrap.h"
 #include "history/releases/release.h"
 #include "schema/history/history_field.h"
 #include "state/when.h"
@@ -47,7 +48,7 @@ static void set_range(struct query_question *question, const char *range)
 {
     const char *dots = strstr(range, "..");
 
-    if (release_is_reference(bytes_of_string(range))) {
+    if (dots == NULL && release_is_reference(bytes_of_string(range))) {
         question->request.release = bytes_of_string(range);
         return;
     }
@@ -73,16 +74,27 @@ static enum err set_namespace(struct query_run *query_run, bool is_all)
         &query_run->call, &query_run->arena, &question->request.namespace, &query_run->error);
 }
 
+/* The release that the query is about; empty if there is none. */
+static struct bytes release_of(const struct query_question *question)
+{
+    const struct history_request *request = &question->request;
+
+    if (question->verb == QUERY_DIFF && release_is_reference(request->from)) {
+        return request->from;
+    }
+    return request->release.size > 0 ? request->release : request->releases_of;
+}
+
 /* A reference to a Helm release may name the namespace. Otherwise one is needed even with -A. */
 static enum err set_release_namespace(struct query_run *query_run)
 {
     struct query_question *question = &query_run->question;
     struct release_reference reference;
 
-    if (!release_parse(question->request.release, bytes_of(NULL, 0), &reference)) {
+    if (!release_parse(release_of(question), bytes_of(NULL, 0), &reference)) {
         query_run->is_usage = true;
         return error_set(&query_run->error, ERR_INVALID, "\"%.*s\": expected " RELEASE_EXAMPLES,
-            TEXT_OF(question->request.release));
+            TEXT_OF(release_of(question)));
     }
     if (query_run->arguments->namespace != NULL) {
         return set_namespace(query_run, false);
@@ -174,7 +186,10 @@ static enum err build_query(struct query_run *query_run, const char *range, cons
     const struct arguments *arguments = query_run->arguments;
     struct query_question *question = &query_run->question;
 
-    if (object != NULL) {
+    if (object != NULL && question->verb == QUERY_HISTORY && range == NULL &&
+        query_run->arguments->revision == 0 && release_is_reference(bytes_of_string(object))) {
+        question->request.releases_of = bytes_of_string(object);
+    } else if (object != NULL) {
         question->request.name = bytes_of_string(object);
         (void)text_next(&question->request.name, '/', &question->request.type);
     }
@@ -205,8 +220,8 @@ static enum err build_query(struct query_run *query_run, const char *range, cons
     if (is_audit(question->verb)) {
         set_audit_fields(question, arguments);
     }
-    return question->request.release.size > 0 ? set_release_namespace(query_run)
-                                              : set_namespace(query_run, arguments->all_namespaces);
+    return release_of(question).size > 0 ? set_release_namespace(query_run)
+                                         : set_namespace(query_run, arguments->all_namespaces);
 }
 
 /* -- Running the query ------------------------------------------------------------------------- */
@@ -260,6 +275,10 @@ static enum err check_understood(struct query_run *query_run, const struct doc *
         (question->request.except_releases.size > 0 && !GET_BOOL(page, HistoryResult.filtered))) {
         return error_set(&query_run->error, ERR_UNSUPPORTED,
             "the server is too old: releases need version 0.9.0");
+    }
+    if (question->request.releases_of.size > 0 && !GET_BOOL(page, HistoryResult.filtered)) {
+        return error_set(&query_run->error, ERR_UNSUPPORTED,
+            "the server is too old: a list of releases needs version 0.10.0");
     }
     return ERR_OK;
 }
@@ -516,14 +535,57 @@ static bool is_known_format(const struct arguments *arguments)
 
 enum err history_command_check_time(struct bytes text, struct error *error)
 {
+    struct release_reference reference;
     struct when when;
 
+    if (release_is_reference(text)) {
+        return release_parse(text, bytes_of(NULL, 0), &reference)
+                   ? ERR_OK
+                   : error_set(
+                         error, ERR_INVALID, "\"%.*s\": expected " RELEASE_EXAMPLES, TEXT_OF(text));
+    }
     return text.size == 0 || when_parse(text, 0, &when) == ERR_OK
                ? ERR_OK
                : error_set(error, ERR_INVALID,
                      "\"%.*s\": expected a revision, a date, a time such as 03:04, yesterday or "
                      "2026-01-02T03:04:05Z, or a relative time such as -15m",
                      TEXT_OF(text));
+}
+
+enum err history_command_resolve_release(
+    const struct arguments *arguments, const char **point, struct arena *arena, struct error *error)
+{
+    struct query_run query_run = {.arguments = arguments,
+        .question = {.verb = QUERY_HISTORY, .request.limit = 1},
+        .call = kubectl_call_of(arguments),
+        .arena.size_max = ARENA_MAX};
+    struct doc answer = doc_null();
+    int64_t end;
+    enum err err;
+
+    if (*point == NULL || !release_is_reference(bytes_of_string(*point))) {
+        return ERR_OK;
+    }
+    query_run.question.request.release = bytes_of_string(*point);
+    err = set_release_namespace(&query_run);
+    if (err == ERR_OK) {
+        err = query_into(&query_run, &query_run.arena, &answer);
+    }
+    if (err == ERR_OK) {
+        err = check_understood(&query_run, &answer);
+    }
+    end = GET_INT(&answer, HistoryResult.release.end.revision);
+    *error = query_run.error;
+    arena_deinit(&query_run.arena);
+    TRY(err);
+    if (end == 0) {
+        return error_set(
+            error, ERR_INVALID, "%s has not ended, so it is no point in time yet", *point);
+    }
+    word_wrap_format(
+        stderr, "Reading %s as revision %lld, where it ended.", *point, (long long)end);
+    *point = (const char *)text_format(arena, "%lld", (long long)end).base;
+    return *point != NULL ? ERR_OK : ERR_NO_MEMORY;
 }
 
 enum exit_code history_command_run(const struct arguments *arguments, enum query_verb verb,

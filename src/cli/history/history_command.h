@@ -43,8 +43,13 @@ struct history_printer {
 
 typedef void (*history_write_fn)(struct history_printer *writing, const struct doc *answer);
 
-/* ERR_INVALID unless `text` is empty or a point in time (state/when.h). */
+/* ERR_INVALID unless `text` is empty, a point in time (state/when.h) or a release. */
 MUST_USE enum err history_command_check_time(struct bytes text, struct error *error);
+
+/* If `*point`, which may be NULL, names a release, replace it by the revision at which that ended.
+ * Errors as for kubectl_call_raw(), and ERR_INVALID if it has not ended. */
+MUST_USE enum err history_command_resolve_release(const struct arguments *arguments,
+    const char **point, struct arena *arena, struct error *error);
 
 /*
  * Run the query that the arguments describe, and print the result with `on_answered` or in the
@@ -86,6 +91,12 @@ void history_command_write_patches(struct history_printer *writing, const struct
 
 /* Print a release with its summary and the whole diff of each change. */
 void history_command_write_release(struct history_printer *writing, const struct doc *answer);
+
+/* Print the revisions of one release, as `helm history` does. */
+void history_command_write_revisions(struct history_printer *writing, const struct doc *answer);
+
+/* When an item of the history happened. For a release, that is its start. */
+struct bytes history_command_time(const struct doc *item);
 
 /* Add the table cells from the author on, for an item that stands for a release. */
 void history_command_add_release(struct history_printer *writing, const struct doc *item);

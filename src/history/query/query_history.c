@@ -111,9 +111,8 @@ static struct release_membership find_group(
     if (history->lists_records && found.role == RELEASE_RECORD) {
         return none;
     }
-    if (history->only_group != NULL) {
-        return found.release != NULL && found.release->first == history->only_group->first ? found
-                                                                                           : none;
+    if (listing->only != NULL) {
+        return found.release != NULL && found.release->first == listing->only->first ? found : none;
     }
     return found.release != NULL && found.release->first == found.release->last ? none : found;
 }
@@ -145,7 +144,7 @@ static enum err add_change(struct history_listing *listing, const struct past_ch
     if (membership.release != NULL) {
         return query_history_add_to_release(listing, change, membership);
     }
-    if (listing->has_more || listing->history->only_group != NULL ||
+    if (listing->has_more || listing->only != NULL ||
         (listing->history->groups_releases && !listing->history->lists_records &&
             is_refresh(change))) {
         return ERR_OK;
@@ -168,15 +167,14 @@ static enum err on_change(void *data, const struct past_change *change)
     err = add_change(listing, change);
     is_incomplete = query_history_close_releases(listing, change->revision - 1);
     TRY(err);
+    TRY(listing->tree->err);
     return listing->has_more && !is_incomplete ? ERR_CANCELED : ERR_OK;
 }
 
-enum err query_history_run(const struct history_query *history_query,
-    const struct query_history *history, struct arena *arena, struct doc *out_result)
+enum err query_history_walk(struct history_listing *listing)
 {
-    struct tree tree = {.arena = arena};
-    struct history_listing listing = {
-        .history_query = history_query, .history = history, .tree = &tree, .items = doc_array()};
+    const struct history_query *history_query = listing->history_query;
+    const struct query_history *history = listing->history;
     bool is_all = history_query->flags & QUERY_ALL;
     struct past_walk walk = {.scope = history->scope,
         .after = history->after,
@@ -185,9 +183,8 @@ enum err query_history_run(const struct history_query *history_query,
         .who = {.actor = history->filters.user, .session = history->filters.session},
         .on_change = on_change,
         .on_partial = past_use_known_fields,
-        .data = &listing};
+        .data = listing};
     struct endpoint_scopes endpoints;
-    struct doc answer = doc_object();
     enum err err;
 
     /* For one object, list everyone's changes. For a wider scope, list only those of users, because
@@ -199,17 +196,26 @@ enum err query_history_run(const struct history_query *history_query,
         endpoint_edits_include(&walk.scope, &endpoints);
     }
     walk.status = is_all ? PAST_STATUS_REPORTED : PAST_STATUS_IGNORED;
-    if (filters_late(&listing)) {
+    if (filters_late(listing)) {
         walk.who.actor = bytes_of(NULL, 0);
     }
-    arena_init(&listing.scratch, SCRATCH_MAX);
-    arena_init(&listing.searched, SCRATCH_MAX);
+    arena_init(&listing->scratch, SCRATCH_MAX);
+    arena_init(&listing->searched, SCRATCH_MAX);
     err = past_changes(history_query->log, &walk);
-    arena_deinit(&listing.searched);
-    arena_deinit(&listing.scratch);
-    if (err != ERR_OK && (err != ERR_CANCELED || !listing.has_more)) {
-        return err;
-    }
+    arena_deinit(&listing->searched);
+    arena_deinit(&listing->scratch);
+    return err == ERR_CANCELED && listing->has_more ? ERR_OK : err;
+}
+
+enum err query_history_run(const struct history_query *history_query,
+    const struct query_history *history, struct arena *arena, struct doc *out_result)
+{
+    struct tree tree = {.arena = arena};
+    struct history_listing listing = {
+        .history_query = history_query, .history = history, .tree = &tree, .items = doc_array()};
+    struct doc answer = doc_object();
+
+    TRY(query_history_walk(&listing));
     (void)query_history_close_releases(&listing, 0);
     if (history_query->flags & QUERY_WHOLE) {
         query_renames_mark(history_query, &tree, 0, &listing.items);

@@ -30,18 +30,17 @@ struct query_history {
     size_t page_size;     /* The result ends once the arena has this many bytes; 0: no limit. */
     /* One item for each release, with "release" and "who". This needs `history_query.releases`. */
     bool groups_releases;
-    bool lists_records;               /* With that, the tools' bookkeeping stays ordinary items. */
-    uint64_t range_to;                /* With that, `to` of the first page. */
-    const struct release *only_group; /* With that, list nothing else; NULL: everything. */
+    bool lists_records; /* With that, the tools' bookkeeping stays ordinary items. */
 };
 
 /* Errors as past_changes(), query_compare(), ERR_TOO_BIG and ERR_NO_MEMORY. */
 MUST_USE enum err query_history_run(const struct history_query *history_query,
     const struct query_history *history, struct arena *arena, struct doc *out_result);
 
-/* Describe the release that the query is limited to, with a summary of the changes that `history`
- * selects. Errors as above. */
+/* The item of `release`, with a summary of its changes after `history.after` that the filters
+ * select. A scope of one namespace is widened to all. Errors as above. */
 MUST_USE enum err query_history_describe_release(const struct history_query *query,
-    const struct query_history *history, struct arena *arena, struct doc *out_release);
+    const struct query_history *history, const struct release *release, struct arena *arena,
+    struct doc *out_item);
 
 #endif

@@ -11,6 +11,7 @@
 #include "history/query/query_releases.h"
 
 struct release_row;
+struct release_tally;
 
 struct history_listing {
     const struct history_query *history_query;
@@ -26,7 +27,13 @@ struct history_listing {
     uint64_t last_index;    /* The entry of the last item. */
     uint64_t next_revision; /* Where the next page starts; 0: there is none. */
     struct release_row *rows; /* Those that may get further changes. */
+    /* If set, the walk lists nothing, and adds this release's changes to `tally`. */
+    const struct release *only;
+    struct release_tally *tally;
 };
+
+/* Pass the selected changes to the listing, until it is complete. */
+MUST_USE enum err query_history_walk(struct history_listing *listing);
 
 /* Whether `change` may become another item. If not, the list ends before it. */
 bool query_history_has_room(struct history_listing *listing, const struct past_change *change);
@@ -37,8 +44,8 @@ bool query_history_has_room(struct history_listing *listing, const struct past_c
 MUST_USE enum err query_history_add_to_release(struct history_listing *listing,
     const struct past_change *change, struct release_membership membership);
 
-/* Complete the items of the releases that began after `revision`. Returns whether one that is
- * listed is still incomplete. */
+/* List the releases that began after `revision`. Failures are recorded in the tree. Returns whether
+ * another one may still get a place in the list. */
 bool query_history_close_releases(struct history_listing *listing, uint64_t revision);
 
 #endif

@@ -148,39 +148,49 @@ static enum err resolve_objects(const struct query_question *question, const str
     return subject->name.size > 0 ? set_key(subject, error) : set_range(subject, error);
 }
 
-static enum err parse_release(
-    const struct query_question *question, struct release_reference *out, struct error *error)
+/* The reference in `release` or `releasesOf`; empty if the question has neither. */
+static struct bytes reference_of(const struct history_request *request)
 {
-    if (question->request.from.size > 0 || question->request.to.size > 0 ||
-        question->request.revision != 0) {
+    return request->release.size > 0 ? request->release : request->releases_of;
+}
+
+static enum err check_release_parameters(const struct history_request *request, struct error *error)
+{
+    if (request->release.size > 0 &&
+        (request->from.size > 0 || request->to.size > 0 || request->revision != 0)) {
         return error_set(error, ERR_INVALID, "release excludes from, to and revision");
     }
-    if (!release_parse(question->request.release, question->request.namespace, out)) {
-        return error_set(error, ERR_INVALID, "\"%.*s\": expected " RELEASE_EXAMPLES,
-            TEXT_OF(question->request.release));
+    if (request->neighbors && request->release.size == 0) {
+        return error_set(error, ERR_INVALID, "neighbors requires release");
     }
-    return out->tool == GITOPS_HELM && out->namespace.size == 0
-               ? error_set(error, ERR_INVALID, "a namespace is required for %.*s",
-                     TEXT_OF(question->request.release))
-               : ERR_OK;
+    if (request->releases_of.size > 0 &&
+        (request->release.size + request->type.size + request->name.size + request->user.size +
+                    request->session.size + request->grep.size + request->label_selector.size >
+                0 ||
+            request->revision != 0 || request->range || request->whole)) {
+        return error_set(
+            error, ERR_INVALID, "a list of releases can be limited only by a period and a number");
+    }
+    return ERR_OK;
 }
 
 /* A release may span namespaces. The subject's then only says where the user's roles count. */
 enum err query_question_resolve(const struct query_question *question, const struct view *types,
     struct query_subject *out_subject, struct error *error)
 {
+    const struct history_request *request = &question->request;
     struct release_reference reference = {0};
 
-    if (question->request.release.size > 0 &&
-        parse_release(question, &reference, error) != ERR_OK) {
-        return ERR_INVALID;
+    TRY(check_release_parameters(request, error));
+    if (reference_of(request).size > 0) {
+        TRY(query_question_parse_release(
+            reference_of(request), request->namespace, &reference, error));
     }
-    if (question->request.release.size == 0 || question->request.type.size > 0) {
+    if (reference_of(request).size == 0 || request->type.size > 0) {
         return resolve_objects(question, types, out_subject, error);
     }
-    *out_subject = (struct query_subject){.namespace = reference.tool == GITOPS_HELM
-                                                           ? reference.namespace
-                                                           : question->request.namespace};
+    *out_subject = (struct query_subject){
+        .namespace = reference.tool == GITOPS_HELM ? reference.namespace : request->namespace};
     return ERR_OK;
 }
 
@@ -285,14 +295,16 @@ static enum err explain(enum err err, const struct question_run *run)
                : error_set(run->error, err, "%s", err_text(err));
 }
 
-static enum err add_release(const struct question_run *run, struct doc *answer)
+static enum err run_diff(const struct question_run *run, struct doc *out_result)
 {
-    const struct query_history history = {
-        .scope = run->subject.scope, .after = run->after, .to = run->to};
-    struct doc release = doc_null();
+    struct query_diff diff = {.scope = run->subject.scope,
+        .after = run->after,
+        .to = run->to,
+        .has_patch = run->question->request.patch == HISTORY_PATCH_TRUE,
+        .is_plan = run->question->request.patch == HISTORY_PATCH_PLAN};
 
-    TRY(query_history_describe_release(run->query, &history, run->arena, &release));
-    return doc_object_set(answer, run->arena, KEY_BYTES(RangeResult.release), release);
+    TRY(query_question_narrow_diff(run, &diff));
+    return query_diff_run(run->query, &diff, run->arena, out_result);
 }
 
 static unsigned flags_of(const struct query_question *question)
@@ -313,15 +325,11 @@ static enum err run_verb(const struct question_run *run, struct doc *out_result)
 
     switch (question->verb) {
     case QUERY_HISTORY:
-        return query_question_run_history(run, limit_of(question), out_result);
+        return question->request.releases_of.size > 0
+                   ? query_question_list_releases(run, limit_of(question), out_result)
+                   : query_question_run_history(run, limit_of(question), out_result);
     case QUERY_DIFF:
-        return query_diff_run(query,
-            &(struct query_diff){.scope = *scope,
-                .after = run->after,
-                .to = run->to,
-                .has_patch = question->request.patch == HISTORY_PATCH_TRUE,
-                .is_plan = question->request.patch == HISTORY_PATCH_PLAN},
-            run->arena, out_result);
+        return run_diff(run, out_result);
     case QUERY_BLAME:
         return query_blame_run(query, scope->key, run->to, run->arena, out_result);
     case QUERY_WHY:
@@ -348,7 +356,7 @@ static enum err run_verb(const struct question_run *run, struct doc *out_result)
 static bool needs_releases(const struct query_question *question)
 {
     if (question->verb == QUERY_HISTORY || question->verb == QUERY_DIFF) {
-        return question->request.releases || question->request.release.size > 0 ||
+        return question->request.releases || reference_of(&question->request).size > 0 ||
                question->request.group == HISTORY_GROUP_RELEASES;
     }
     return question->verb == QUERY_BLAME || question->verb == QUERY_WHY ||
@@ -361,14 +369,15 @@ static enum err answer_question(struct question_run *run, struct doc *out_result
     struct release_reference reference = {0};
 
     if (run->question->request.release.size > 0) {
-        TRY(parse_release(run->question, &reference, run->error));
+        TRY(query_question_parse_release(run->question->request.release,
+            run->question->request.namespace, &reference, run->error));
         TRY(query_question_find_release(run, &reference));
     } else {
         TRY(query_question_find_period(run));
     }
     TRY(run_verb(run, out_result));
     if (releases != NULL) {
-        TRY(releases->only != NULL ? add_release(run, out_result) : ERR_OK);
+        TRY(releases->only != NULL ? query_question_add_release(run, out_result) : ERR_OK);
         TRY(releases->err);
     }
     return query_question_describe(run, out_result);

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/try.h"
 #include "history/incidents/incidents.h"
+#include "history/query/query_releases.h"
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
 
@@ -28,11 +29,32 @@ static const struct doc *last_of(const struct doc *items)
     return tree_count(items) > 0 ? &items->elements[items->count - 1] : NULL;
 }
 
+/* A release counts with its objects in all namespaces, where the user may have no role. */
+static void check_access_elsewhere(const struct question_run *run)
+{
+    struct coverage *coverage = run->query->coverage;
+    struct coverage everywhere = {.question = coverage->question, .tree.arena = run->arena};
+
+    if (coverage->question.namespace.size == 0 || coverage->question.kind != NULL ||
+        !((run->query->releases != NULL && run->query->releases->has_summary) ||
+            query_question_compares_releases(run))) {
+        return;
+    }
+    everywhere.question.namespace = bytes_of(NULL, 0);
+    (void)coverage_check_access(&everywhere, 0);
+    if (everywhere.is_restricted) {
+        coverage_add(coverage, COVERAGE_PERMISSIONS,
+            bytes_of_string("you may not list all resources cluster-wide, so a release may have "
+                            "changed more outside this namespace"));
+    }
+}
+
 /* Without a start, the question is not about an earlier namespace of the same name. */
 static void check_access(const struct question_run *run)
 {
     (void)coverage_check_access(run->query->coverage,
         run->question->request.from.size > 0 ? run->period.from.revision : run->after);
+    check_access_elsewhere(run);
 }
 
 static void check_future(const struct question_run *run)
@@ -227,7 +249,8 @@ enum err query_question_describe(struct question_run *run, struct doc *answer)
     if (question->verb == QUERY_AUDIT_MATCHES) {
         return ERR_OK;
     }
-    if ((question->verb == QUERY_HISTORY && question->request.release.size == 0) ||
+    if ((question->verb == QUERY_HISTORY && question->request.release.size == 0 &&
+            question->request.releases_of.size == 0) ||
         question->verb == QUERY_INCIDENTS) {
         TRY(query_question_check_subject(run, answer));
     }

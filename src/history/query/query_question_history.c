@@ -43,7 +43,6 @@ static enum err read_page(struct bytes page, struct query_history *history, stru
 {
     uint64_t to = 0;
 
-    history->range_to = history->to;
     history->page_size = page.size > 0 ? QUERY_HISTORY_PAGE_SIZE : 0;
     if (page.size == 0 || text_is(page, "start")) {
         return ERR_OK;

@@ -11,6 +11,9 @@
 #include "history/query/query_question.h"
 #include "history/releases/release.h"
 
+struct query_diff;
+struct release_finder;
+
 /* A question that is being answered. Errors that come with a message have it in `error`. */
 struct question_run {
     const struct query_question *question;
@@ -34,6 +37,35 @@ MUST_USE enum err query_question_find_period(struct question_run *run);
 /* Set the period to that of a release, and limit the query to it. */
 MUST_USE enum err query_question_find_release(
     struct question_run *run, const struct release_reference *reference);
+
+/* -- query_question_releases.c ----------------------------------------------------------------- */
+
+/* Parse a reference, whose default namespace is `namespace`. ERR_INVALID comes with a message. */
+MUST_USE enum err query_question_parse_release(
+    struct bytes text, struct bytes namespace, struct release_reference *out, struct error *error);
+
+/* As release_finder_resolve(), with a message that says what the log may lack. */
+MUST_USE enum err query_question_resolve_release(const struct question_run *run,
+    struct release_finder *finder, const struct release_reference *reference,
+    const struct release **out_release);
+
+/* Find where the release `text` ended. ERR_INVALID and ERR_NOT_FOUND come with a message. */
+MUST_USE enum err query_question_find_release_end(
+    const struct question_run *run, struct bytes text, struct when *out_when);
+
+/* Whether the question is a diff from a release to a later one of the same name, or to now. */
+bool query_question_compares_releases(const struct question_run *run);
+
+/* If it is, limit `diff` to the objects that the releases in between changed. */
+MUST_USE enum err query_question_narrow_diff(
+    const struct question_run *run, struct query_diff *diff);
+
+/* Answer a history query with `releasesOf`. Errors as above, and as query_history_run(). */
+MUST_USE enum err query_question_list_releases(
+    const struct question_run *run, uint32_t count_max, struct doc *out_result);
+
+/* Add the release that the query is limited to, and on request its neighbors, to `answer`. */
+MUST_USE enum err query_question_add_release(const struct question_run *run, struct doc *answer);
 
 /* -- query_question_coverage.c ----------------------------------------------------------------- */
 

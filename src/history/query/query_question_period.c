@@ -8,10 +8,13 @@
 
 static enum err parse(const struct question_run *run, struct bytes text, struct when *out_when)
 {
+    if (release_is_reference(text)) {
+        return query_question_find_release_end(run, text, out_when);
+    }
     if (when_parse(text, run->query->coverage->question.now_ms, out_when) != ERR_OK) {
         return error_set(run->error, ERR_INVALID,
-            "\"%.*s\": expected a revision, a timestamp such as 2026-01-02T03:04:05Z, or a "
-            "relative time such as -15m",
+            "\"%.*s\": expected a revision, a timestamp such as 2026-01-02T03:04:05Z, a "
+            "relative time such as -15m, or a release such as helm/shop@3",
             TEXT_OF(text));
     }
     return ERR_OK;
@@ -144,16 +147,10 @@ enum err query_question_find_release(
 {
     struct query_releases *releases = run->query->releases;
     struct coverage *coverage = run->query->coverage;
-    const enum err err =
-        release_finder_resolve(&releases->finder, reference, &releases->only, run->error);
-    const struct release *release = releases->only;
+    const struct release *release;
 
-    if (err == ERR_NOT_FOUND) {
-        const struct error absent = *run->error;
-
-        return query_question_fail_absent(run, bytes_of_string(absent.text), run->error);
-    }
-    TRY(err);
+    TRY(query_question_resolve_release(run, &releases->finder, reference, &releases->only));
+    release = releases->only;
     if (release->is_truncated && run->question->request.patch != HISTORY_PATCH_UNSET) {
         return coverage_start_fail(&coverage->start, QUERY_RELEASES_START, run->error);
     }

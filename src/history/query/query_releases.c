@@ -72,19 +72,27 @@ void query_releases_name(const struct history_query *query, struct tree *tree,
     static const char *const roles[] = {
         [RELEASE_MEMBER] = "member", [RELEASE_HOOK] = "hook", [RELEASE_RECORD] = "bookkeeping"};
     const struct release_membership membership = query_releases_find(query, change);
-    struct doc name = doc_object();
+    struct doc name;
 
     if (membership.release == NULL) {
         return;
     }
-    SET_TEXT(tree, &name, ReleaseMembership.id,
-        release_format(membership.release, RELEASE_EXACT, tree->arena));
-    set_title(query, tree, membership.release, &name);
+    name = query_releases_identify(query, tree, membership.release);
     SET_FIELD(tree, &name, ReleaseMembership.role, doc_text(roles[membership.role]));
     if (!membership.is_verified) {
         SET_FIELD(tree, &name, ReleaseMembership.unverified, doc_bool(true));
     }
     SET_FIELD(tree, who, Author.release, name);
+}
+
+struct doc query_releases_identify(
+    const struct history_query *query, struct tree *tree, const struct release *release)
+{
+    struct doc name = doc_object();
+
+    SET_TEXT(tree, &name, ReleaseName.id, release_format(release, RELEASE_EXACT, tree->arena));
+    set_title(query, tree, release, &name);
+    return name;
 }
 
 struct doc query_releases_describe(

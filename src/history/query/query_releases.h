@@ -19,6 +19,7 @@ struct query_releases {
     struct release_finder finder;
     struct bytes namespace;     /* The query's, which the titles of Helm releases omit. */
     const struct release *only; /* NULL: the query is not limited to one. */
+    bool has_summary; /* The answer lists or counts objects of a release in all namespaces. */
     enum err err;
     uint64_t last_revision; /* Private: the change that `last` belongs to. */
     struct release_membership last;
@@ -37,7 +38,11 @@ bool query_releases_selects(const struct history_query *query, const struct past
 void query_releases_name(const struct history_query *query, struct tree *tree,
     const struct past_change *change, struct doc *who);
 
-/* As release_describe(), with a title that is valid in the query's namespace. */
+/* The release's id, and a title that is valid in the query's namespace. */
+struct doc query_releases_identify(
+    const struct history_query *query, struct tree *tree, const struct release *release);
+
+/* As release_describe(), with such a title. */
 struct doc query_releases_describe(
     const struct history_query *query, struct tree *tree, const struct release *release);
 

@@ -88,24 +88,25 @@ struct bytes commit_link_make(struct bytes url, struct bytes commit, struct aren
     struct bytes authority = {0}, host = {0}, port, path;
     struct address address;
     uint64_t number;
-    bool is_https;
+    bool is_http, is_web;
 
     if (url.size == 0 || url.size > COMMIT_LINK_URL_MAX || !commit_link_is_commit(commit)) {
         return bytes_of(NULL, 0);
     }
     address = split(url);
-    is_https = text_is_alike(address.scheme, "https://");
+    is_http = text_is_alike(address.scheme, "http://");
+    is_web = is_http || text_is_alike(address.scheme, "https://");
     path = address.rest;
     (void)text_next(&path, address.scheme.size > 0 ? '/' : ':', &authority);
     port = authority;
     (void)text_next(&port, ':', &host);
     path = without_suffix(without_suffix(path, "/"), ".git");
-    if ((!is_https && address.scheme.size > 0 && !text_is_alike(address.scheme, "ssh://")) ||
+    if ((!is_web && address.scheme.size > 0 && !text_is_alike(address.scheme, "ssh://")) ||
         !consists_of(host, ".-") || (port.size > 0 && !text_read_uint(port, &number)) ||
         !consists_of(path, "/._-~%") || text_begins(path, "/") || text_contains(path, "..")) {
         return bytes_of(NULL, 0);
     }
-    return text_format(arena, "https://%.*s/%.*s/%s/%.*s", TEXT_OF(is_https ? authority : host),
-        TEXT_OF(path), text_is_alike(host, "bitbucket.org") ? "commits" : "commit",
-        TEXT_OF(commit));
+    return text_format(arena, "%s://%.*s/%.*s/%s/%.*s", is_http ? "http" : "https",
+        TEXT_OF(is_web ? authority : host), TEXT_OF(path),
+        text_is_alike(host, "bitbucket.org") ? "commits" : "commit", TEXT_OF(commit));
 }

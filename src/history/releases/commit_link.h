@@ -20,8 +20,8 @@ bool commit_link_is_commit(struct bytes text);
 /* The URL without its user, password, query and fragment. */
 struct bytes commit_link_repository(struct bytes url, struct arena *arena);
 
-/* The https URL of the commit's page, which needs no escaping in HTML, Markdown or a terminal.
- * Empty unless `url` is an https or SSH address and `commit` is a commit ID. */
+/* The URL of the commit's page, which needs no escaping in HTML, Markdown or a terminal. Empty
+ * unless `url` is an http, https or SSH address and `commit` is a commit ID. */
 struct bytes commit_link_make(struct bytes url, struct bytes commit, struct arena *arena);
 
 #endif

@@ -44,7 +44,7 @@ bool release_parse(struct bytes text, struct bytes namespace, struct release_ref
         *out = reference;
         return true;
     }
-    if (!take_suffix(&text, '@', &reference.version) ||
+    if (!take_suffix(&text, '@', &reference.version) || text_contains(reference.version, "..") ||
         !gitops_tracking_parse(text, namespace, &named)) {
         return false;
     }
@@ -142,6 +142,10 @@ struct doc release_describe(struct tree *tree, const struct release *release)
     set_text(tree, &result, KEY_OF(Release.previous), release->previous);
     SET_FIELD(tree, &result, Release.action, doc_text(actions[release->action]));
     SET_FIELD(tree, &result, Release.result, doc_text(results[release->result]));
+    if (release->chart.size > 0) {
+        set_text(tree, &result, KEY_OF(Release.chart), release->chart);
+        set_text(tree, &result, KEY_OF(Release.chartVersion), release->version);
+    }
     set_text(tree, &result, KEY_OF(Release.repository), release->repository);
     set_text(tree, &result, KEY_OF(Release.link), release->link);
     set_text(tree, &result, KEY_OF(Release.user), release->user);

@@ -43,7 +43,8 @@ struct release {
     struct bytes previous;   /* The last other version that had succeeded when this one began. */
     bool is_repeat;          /* The tool had already deployed this, as when it corrects drift. */
     struct bytes repository; /* Its URL without credentials. */
-    struct bytes link;       /* An https URL of the commit. */
+    struct bytes link;       /* The URL of the commit. */
+    struct bytes chart;      /* Argo CD only: the chart of which `version` is a version. */
 
     struct bytes user;      /* Who wrote the objects. Empty if a mirror does not know. */
     struct bytes initiator; /* Who asked for it. For Argo CD, this is what the record claims. */

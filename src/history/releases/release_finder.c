@@ -569,7 +569,7 @@ static enum err classify_applied(struct search *search, struct release_membershi
     return ERR_OK;
 }
 
-static enum err find_membership(struct release_finder *finder, const struct past_change *change,
+enum err release_finder_membership(struct release_finder *finder, const struct past_change *change,
     const struct release *only, struct release_membership *out)
 {
     struct search search = {.finder = finder,
@@ -595,7 +595,7 @@ static enum err find_membership(struct release_finder *finder, const struct past
 enum err release_finder_of_change(
     struct release_finder *finder, const struct past_change *change, struct release_membership *out)
 {
-    TRY(find_membership(finder, change, NULL, out));
+    TRY(release_finder_membership(finder, change, NULL, out));
     CHECK((out->release == NULL) == (out->role == RELEASE_OUTSIDE));
     return ERR_OK;
 }
@@ -621,14 +621,9 @@ static bool has_version(const struct release *release, struct bytes wanted)
     return false;
 }
 
-struct match {
-    struct found_release *found;
-    const struct release_span *span;
-};
-
-/* Search the spans from the one with the entry at `index` backwards. */
-static enum err find_match(struct release_finder *finder, const struct release_owner *owner,
-    const struct release_reference *reference, uint64_t index, struct match *match)
+/* Visit the spans backwards from the one with the entry at `index`. Two may share a release. */
+static enum err visit_spans(struct release_finder *finder, const struct release_owner *owner,
+    uint64_t index, uint64_t revision, void *data, release_visit_fn on_release)
 {
     uint64_t base = 0;
 
@@ -638,18 +633,10 @@ static enum err find_match(struct release_finder *finder, const struct release_o
 
         TRY(release_span_find(finder, owner, index, &span));
         for (struct found_release *found = span->newest; found != NULL; found = found->older) {
-            const struct release *release = &found->release;
-            const bool is_final = !release->is_repeat || reference->revision != 0;
-
-            if ((reference->revision != 0 && release->first > reference->revision) ||
-                !has_version(release, reference->version) || !may_see(finder, release)) {
-                continue;
-            }
-            if (is_final || match->found == NULL) {
-                *match = (struct match){found, span};
-            }
-            if (is_final) {
-                return ERR_OK;
+            if (found->release.first <= revision && may_see(finder, &found->release)) {
+                revision = found->release.first - 1;
+                TRY(read_source(finder, span, found));
+                TRY(on_release(data, &found->release));
             }
         }
         index = span->after;
@@ -657,40 +644,68 @@ static enum err find_match(struct release_finder *finder, const struct release_o
     return ERR_OK;
 }
 
-static enum err resolve(struct release_finder *finder, const struct release_reference *reference,
-    const struct release **out_release)
+enum err release_finder_list(struct release_finder *finder,
+    const struct release_reference *reference, void *data, release_visit_fn on_release)
 {
     const struct past_log *log = finder->query->log;
     struct release_owner owner = {reference->tool, reference->namespace, reference->name};
     struct past_point point = {0};
-    struct match match = {0};
-    enum err err = reference->revision != 0
-                       ? past_find(log, &(struct when){.revision = reference->revision}, &point)
-                       : past_log_last(log, &point.index);
+    const enum err err =
+        reference->revision != 0
+            ? past_find(log, &(struct when){.revision = reference->revision}, &point)
+            : past_log_last(log, &point.index);
 
-    if (reference->tool == GITOPS_NONE) {
-        if (err != ERR_OK) {
-            return ERR_NOT_FOUND;
-        }
-        TRY(read_apply(finder, point.index, reference->revision));
-        *out_release = finder->apply;
-        return ERR_OK;
-    }
-    /* The revision may be gone, and the release pending since then. */
-    if (err != ERR_OK && err != ERR_GONE) {
-        return err;
-    }
+    /* A release may have been pending since an expired revision. */
+    TRY(err == ERR_GONE ? ERR_OK : err);
+    prepare(finder);
     if (owner.tool == GITOPS_ARGO_CD && owner.namespace.size == 0) {
         TRY(locate_application(finder, bytes_of(NULL, 0), &owner));
     }
-    if (may_search(finder, &owner)) {
-        TRY(find_match(finder, &owner, reference, point.index, &match));
-    }
-    if (match.found == NULL) {
+    if (owner.tool == GITOPS_NONE || !may_search(finder, &owner)) {
         return ERR_OK;
     }
-    *out_release = &match.found->release;
-    return read_source(finder, match.span, match.found);
+    return visit_spans(finder, &owner, point.index,
+        reference->revision != 0 ? reference->revision : UINT64_MAX, data, on_release);
+}
+
+struct match {
+    const struct release_reference *reference;
+    const struct release *release;
+};
+
+static enum err on_candidate(void *data, const struct release *release)
+{
+    struct match *match = data;
+    const bool is_final = !release->is_repeat || match->reference->revision != 0;
+
+    if (!has_version(release, match->reference->version)) {
+        return ERR_OK;
+    }
+    if (is_final || match->release == NULL) {
+        match->release = release;
+    }
+    return is_final ? ERR_CANCELED : ERR_OK;
+}
+
+static enum err resolve(struct release_finder *finder, const struct release_reference *reference,
+    const struct release **out_release)
+{
+    struct match match = {.reference = reference};
+    struct past_point point = {0};
+    enum err err;
+
+    if (reference->tool == GITOPS_NONE) {
+        if (past_find(finder->query->log, &(struct when){.revision = reference->revision},
+                &point) != ERR_OK) {
+            return ERR_NOT_FOUND;
+        }
+        err = read_apply(finder, point.index, reference->revision);
+        *out_release = finder->apply;
+        return err;
+    }
+    err = release_finder_list(finder, reference, &match, on_candidate);
+    *out_release = match.release;
+    return err == ERR_CANCELED ? ERR_OK : err;
 }
 
 /* An apply has no record, so it exists for a user who may read one of its changes. */
@@ -723,81 +738,5 @@ enum err release_finder_resolve(struct release_finder *finder,
     TRY(err);
     CHECK(release->tool == reference->tool);
     *out_release = release;
-    return ERR_OK;
-}
-
-/* -- The changes of a release ------------------------------------------------------------------ */
-
-struct collection {
-    struct release_finder *finder;
-    const struct release *release;
-    struct buffer items; /* Newest first. */
-    bool has_hidden, has_erased;
-};
-
-static bool is_terminating(const struct object *object)
-{
-    return object == NULL || object_peek_has(object, "metadata", "deletionTimestamp");
-}
-
-static enum err collect(void *data, const struct past_change *change)
-{
-    struct collection *collection = data;
-    const struct history_query *query = collection->finder->query;
-    struct tree tree = {.arena = &collection->finder->arena};
-    struct release_membership membership;
-    struct release_change item;
-    struct object_key key;
-
-    TRY(find_membership(collection->finder, change, collection->release, &membership));
-    collection->has_erased |=
-        membership.release == NULL && release_finder_may_have_lost(collection->release, change);
-    if (membership.release == NULL || membership.release->first != collection->release->first ||
-        object_key_decode(change->key, &key) != ERR_OK ||
-        registry_kind_of(query->types, &key) == NULL) {
-        return ERR_OK;
-    }
-    if (query->is_allowed != NULL && !query->is_allowed(query->data, change)) {
-        collection->has_hidden |= membership.role != RELEASE_RECORD;
-        return ERR_OK;
-    }
-    item = (struct release_change){.key = release_copy_text(&tree, change->key),
-        .revision = change->revision,
-        .index = change->index,
-        .role = membership.role,
-        .is_verified = membership.is_verified,
-        .is_creation = change->before == NULL,
-        .is_deletion = is_terminating(change->after)};
-    TRY(tree.err);
-    return buffer_append(&collection->items, &item, sizeof item);
-}
-
-enum err release_finder_changes(
-    struct release_finder *finder, const struct release *release, struct release_changes *out)
-{
-    struct collection collection = {.finder = finder,
-        .release = release,
-        .items.size_max = RELEASE_CHANGES_MAX * sizeof(struct release_change)};
-    enum err err = past_changes(finder->query->log,
-        &(struct past_walk){.after = release->is_truncated ? 0 : release->first - 1,
-            .to = release->last,
-            .is_newest_first = true,
-            .who = {.is_asking = true, .skips_routine = true},
-            .status = PAST_STATUS_IGNORED,
-            .on_change = collect,
-            .on_partial = past_use_known_fields,
-            .data = &collection});
-    const uint32_t count = (uint32_t)(collection.items.size / sizeof(struct release_change));
-    struct release_change *items = arena_alloc_array(&finder->arena, count, sizeof *items);
-
-    for (uint32_t i = 0; items != NULL && i < count; i++) {
-        memcpy(&items[count - 1 - i], collection.items.base + i * sizeof *items, sizeof *items);
-    }
-    buffer_deinit(&collection.items);
-    TRY(err);
-    if (items == NULL && count > 0) {
-        return ERR_NO_MEMORY;
-    }
-    *out = (struct release_changes){items, count, collection.has_hidden, collection.has_erased};
     return ERR_OK;
 }

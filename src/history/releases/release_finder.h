@@ -71,6 +71,13 @@ MUST_USE enum err release_finder_resolve(struct release_finder *finder,
     const struct release_reference *reference, const struct release **out_release,
     struct error *error);
 
+typedef enum err (*release_visit_fn)(void *data, const struct release *release);
+
+/* Call `on_release` for the releases with the reference's name that began at or before its
+ * revision, newest first. Its version is ignored. An error from the callback ends the call. */
+MUST_USE enum err release_finder_list(struct release_finder *finder,
+    const struct release_reference *reference, void *data, release_visit_fn on_release);
+
 struct release_change {
     struct bytes key; /* Encoded. */
     uint64_t revision, index;

@@ -12,6 +12,12 @@
 
 #define RELEASE_FINDER_ARENA_MAX (256u << 20)
 
+/* -- release_finder.c -------------------------------------------------------------------------- */
+
+/* As release_finder_of_change(). With `only`, the claims of other owners are not examined. */
+MUST_USE enum err release_finder_membership(struct release_finder *finder,
+    const struct past_change *change, const struct release *only, struct release_membership *out);
+
 /* -- release_finder_author.c ------------------------------------------------------------------- */
 
 struct release_author {

@@ -291,6 +291,8 @@ static void set_argo_cd_versions(
     url = tree_text(source_at(sync, chosen), "repoURL");
     release->versions = keep(reader, versions);
     release->version = keep(reader, release_argo_cd_version(sync, chosen));
+    /* `ApplicationSource` in argo-cd pkg/apis/application/v1alpha1/types.go. */
+    release->chart = keep(reader, tree_text(source_at(sync, chosen), "chart"));
     release->repository = commit_link_repository(url, reader->kept.arena);
     release->link = commit_link_make(url, release->version, reader->kept.arena);
     release->previous = bytes_of(NULL, 0);

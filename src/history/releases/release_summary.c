@@ -10,7 +10,7 @@
 #include "schema/history/history_field.h"
 
 enum { LINE_SIZE = 90 /* From which the line names no further change. */, DIGEST_SHOWN = 12 };
-enum { DIGEST_SIZE_MIN = 8 };
+enum { DIGEST_SIZE_MIN = 8, CHARTS_NAMED_MAX = 3, LABEL_MAX = 63 };
 
 static const struct {
     field_id count, list;
@@ -77,6 +77,20 @@ enum release_summary_part release_summary_part_of(const struct diff_field *field
     }
     return text_begins(path, "spec.") && text_ends_with(path, ".image") ? RELEASE_SUMMARY_IMAGES
                                                                         : RELEASE_SUMMARY_SETTINGS;
+}
+
+bool release_summary_is_version_only(const struct doc *item)
+{
+    FOR_EACH (entry, GET_LIST(item, Change.fields)) {
+        struct diff_field field;
+
+        if (!diff_read_field(entry, &field) ||
+            release_summary_part_of(&field) < RELEASE_SUMMARY_VERSION_LABELS) {
+            return false;
+        }
+    }
+    return TEXT_IS(item, Change.change, "changed") && GET_COUNT(item, Change.fields) > 0 &&
+           !GET_BOOL(item, Change.erased) && !GET_BOOL(item, Change.who.redacted);
 }
 
 static struct bytes skip(struct bytes text, size_t size)
@@ -174,6 +188,43 @@ static bool add_to_set(struct doc *set, struct tree *tree, struct bytes key)
     return true;
 }
 
+/* The size of NAME in a label "NAME-VERSION", as helm pkg/chart/v2/util/create.go writes it; 0 if
+ * the value is no such label. Both parts may have hyphens. A version begins like "1." or "v1.". */
+static size_t find_chart_name(const struct doc *value)
+{
+    const struct bytes text =
+        value != NULL && value->type == DOC_STRING ? doc_bytes(value) : bytes_of(NULL, 0);
+
+    for (size_t i = 1; text.size <= LABEL_MAX && i + 1 < text.size; i++) {
+        const size_t start = i + 1 + (text.base[i + 1] == 'v');
+        size_t end = start;
+
+        while (end < text.size && text_is_digit(text.base[end])) {
+            end++;
+        }
+        if (text.base[i] == '-' && end > start && end < text.size && text.base[end] == '.') {
+            return i;
+        }
+    }
+    return 0;
+}
+
+static void add_chart(struct release_summary *summary, struct tree *tree, struct tree *work,
+    const struct diff_field *field)
+{
+    const size_t size = find_chart_name(field->before);
+
+    if ((text_contains(field->path, "helm.sh/chart") || text_ends_with(field->path, ".chart")) &&
+        size > 0 && find_chart_name(field->after) == size &&
+        memcmp(doc_bytes(field->before).base, doc_bytes(field->after).base, size) == 0) {
+        (void)add_to_set(&summary->charts, tree,
+            text_format(work->arena, "%.*s %.*s → %.*s",
+                TEXT_OF(bytes_of(doc_bytes(field->before).base, size)),
+                TEXT_OF(skip(doc_bytes(field->before), size + 1)),
+                TEXT_OF(skip(doc_bytes(field->after), size + 1))));
+    }
+}
+
 void release_summary_add(struct release_summary *summary, struct tree *tree, struct tree *work,
     const struct doc *item, bool is_hook)
 {
@@ -216,6 +267,9 @@ void release_summary_add(struct release_summary *summary, struct tree *tree, str
                     ? RELEASE_SUMMARY_CHECKSUMS
                     : release_summary_part_of(&field);
 
+            if (!is_hook && part == RELEASE_SUMMARY_VERSION_LABELS) {
+                add_chart(summary, tree, work, &field);
+            }
             /* Argo CD adds and removes finalizers of its hooks. */
             if (!is_hook || part <= RELEASE_SUMMARY_SETTINGS) {
                 add(summary, tree, part, object,
@@ -276,9 +330,26 @@ static struct bytes name_hook_types(const struct release_summary *summary, struc
     return types;
 }
 
+/* "1.0.0 → 2.0.0". Only a chart with subcharts needs their names. */
+static struct bytes name_charts(const struct release_summary *summary, struct tree *tree)
+{
+    const uint32_t count = summary->charts.count;
+    struct bytes charts = bytes_of_string(""), name;
+
+    for (uint32_t i = 0; i < count && i < CHARTS_NAMED_MAX; i++) {
+        charts = join(tree, charts, doc_key(&summary->charts.members[i]));
+    }
+    if (count == 1) {
+        (void)text_next(&charts, ' ', &name);
+    }
+    return count > CHARTS_NAMED_MAX ? text_format(tree->arena, "%.*s and %u more", TEXT_OF(charts),
+                                          count - CHARTS_NAMED_MAX)
+                                    : charts;
+}
+
 struct doc release_summary_finish(const struct release_summary *summary, struct tree *tree)
 {
-    const struct bytes types = name_hook_types(summary, tree);
+    const struct bytes types = name_hook_types(summary, tree), charts = name_charts(summary, tree);
     struct doc result = doc_object(), counts = doc_object();
     struct bytes line;
 
@@ -295,7 +366,10 @@ struct doc release_summary_finish(const struct release_summary *summary, struct 
         const uint32_t count = summary->counts[part];
 
         field_put(tree, &counts, parts[part].count, doc_uint(count));
-        if (count > 0 && parts[part].one != NULL) {
+        if (part == RELEASE_SUMMARY_VERSION_LABELS && charts.size > 0) {
+            SET_FIELD(tree, &result, ReleaseSummary.chart, doc_string(charts));
+            line = join(tree, line, text_format(tree->arena, "chart %.*s", TEXT_OF(charts)));
+        } else if (count > 0 && parts[part].one != NULL) {
             line = join(tree, line,
                 text_format(
                     tree->arena, "%u %s", count, count == 1 ? parts[part].one : parts[part].many));

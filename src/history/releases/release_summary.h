@@ -32,6 +32,7 @@ struct release_summary {
     uint32_t counts[RELEASE_SUMMARY_PARTS];
     struct doc lists[RELEASE_SUMMARY_VERSION_LABELS];
     struct doc hook_types; /* As a set. */
+    struct doc charts;     /* The changes of chart labels, as a set of "NAME OLD → NEW". */
     struct doc seen;       /* The objects, as a set. */
 };
 
@@ -39,6 +40,9 @@ struct diff_field;
 
 /* The part in which a changed field is counted. */
 enum release_summary_part release_summary_part_of(const struct diff_field *field);
+
+/* Whether a change, as query_describe() gives it, has nothing but version labels and checksums. */
+bool release_summary_is_version_only(const struct doc *item);
 
 /* Add a change as query_describe() gives it, newest first. `work` holds only temporary data. */
 void release_summary_add(struct release_summary *summary, struct tree *tree, struct tree *work,

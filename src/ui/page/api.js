@@ -110,11 +110,13 @@ export async function request(path, { signal, accept = "application/json", body 
   return answer;
 }
 
-// The same as JSON. An answer from the history also tells the page how far back that reaches.
+// The same as JSON, or undefined without content. An answer from the history also tells the page
+// how far back that reaches.
 export async function ask(path, options) {
-  const answer = await (await request(path, options)).json();
+  const response = await request(path, options);
+  const answer = response.status === 204 ? undefined : await response.json();
 
-  if (path.startsWith("/record/") && answer.coverage?.oldest) {
+  if (path.startsWith("/record/") && answer?.coverage?.oldest) {
     dispatchEvent(new CustomEvent("oldest", { detail: answer.coverage.oldest }));
   }
   return answer;

@@ -3,6 +3,7 @@
 
 import { keepToken, session } from "./api.js";
 import { show as changes } from "./changes.js";
+import { setPageName } from "./cluster_name.js";
 import { show as cluster } from "./past_cluster.js";
 import { show as health } from "./health.js";
 import { show as object } from "./object.js";
@@ -16,6 +17,10 @@ const views = { health, changes, cluster, object, release };
 const place = document.getElementById("view");
 let shown;
 
+// The name of a view in the browser's tab. The first page, Health, has only that of the cluster.
+const nameOfView = ({ view, type, name }) =>
+  ({ changes: "Changes", cluster: "Cluster as of", object: `${type}/${name}`, release: "Release" })[view];
+
 function showView() {
   const way = read();
   const before = document.activeElement?.name;
@@ -23,6 +28,7 @@ function showView() {
 
   document.getElementById("zone").textContent = `Times in ${timeZone()}`;
   shown?.end();
+  setPageName(nameOfView(way));
   shown = session.isRequired ? showSignIn(place) : (views[way.view] ?? health)(place, way);
   for (const link of document.querySelectorAll(".top nav a")) {
     link.toggleAttribute("aria-current", link.hash.startsWith(`#/${way.view}`));
@@ -40,6 +46,21 @@ function showOldest({ detail: oldest }) {
     `This server has every change after revision ${oldest.revision}, ${fullTime(oldest.time)}`;
 }
 
+// The arrow keys move in the view's list, unless the focus is in a part that they scroll.
+function enterList(event) {
+  const list = place.querySelector(".list");
+
+  if (list && !event.defaultPrevented && !event.target.closest(".list, .side, .scroll, .pair")) {
+    const hasSelection = Boolean(list.getAttribute("aria-activedescendant"));
+
+    event.preventDefault();
+    list.focus();
+    if (hasSelection) {
+      list.dispatchEvent(new KeyboardEvent("keydown", { key: event.key }));
+    }
+  }
+}
+
 function press(event) {
   const isTyping = event.target.matches("input:not([type=checkbox]), textarea, select");
 
@@ -51,6 +72,9 @@ function press(event) {
       place.querySelector(".list")?.focus();
     }
   } else if (!isTyping && !document.querySelector("dialog[open]")) {
+    if (event.key === "ArrowDown" || event.key === "ArrowUp") {
+      enterList(event);
+    }
     shown?.press?.(event);
   }
 }

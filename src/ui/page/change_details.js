@@ -97,17 +97,36 @@ function drawSize({ change, fields }) {
     : h("span", { class: change }, change);
 }
 
+const keyOf = ({ type, namespace, name }) => [type, namespace, name].join("/");
+
 // A line of a command's summary. Its diff is drawn when it is first opened.
 function drawMember(change, open) {
   const item = change.renamed ? { ...change, fields: change.renamed.fields } : change;
-  const element = h("details", { class: "member-diff", open },
+  const element = h("details", { class: "member-diff", open, "data-object": keyOf(item.object) },
     h("summary", {}, objectCell(item.object), item.renamed && ` renamed from ${item.renamed.from}`, item.who.redacted && " (redacted)", h("span", { class: "byline" }, drawSize(item))));
 
   element.addEventListener("toggle", () => element.append(h("div", {}, drawDiff(item))), { once: true });
   return element;
 }
 
-export const drawMembers = (changes, open) => h("div", {}, inPages(changes, CHANGES_PAGE, "change", (item) => drawMember(item, open)));
+export const drawMembers = (changes, isOpen) =>
+  h("div", { class: "diffs" }, inPages(changes, CHANGES_PAGE, "change", (item) => drawMember(item, isOpen(item))));
+
+// Opens the first diff of `object` that drawMembers() has put into `place`, and scrolls to it.
+export function revealMember(place, object) {
+  const find = () => [...place.querySelectorAll("[data-object]")].find(({ dataset }) => dataset.object === keyOf(object));
+
+  if (!find()) {
+    place.querySelectorAll(".diffs > .fold").forEach((button) => button.click());
+  }
+  const member = find();
+
+  for (let one = member; one; one = one.parentElement.closest("details")) {
+    one.open = true;
+  }
+  member?.firstChild.focus({ preventScroll: true });
+  member?.scrollIntoView();
+}
 
 // `changes` are those of one command, newest first.
 export function groupDetails(changes, close) {
@@ -116,10 +135,10 @@ export function groupDetails(changes, close) {
 
   return [
     panelHeader(count(changes.length, "change"), close),
-    facts({ ...who, revision: span("revision"), entry: span("entry"), pruned: undefined, redacted: undefined }, readRoute().namespace),
+    facts({ ...who, time: who.release ? first.time : who.time, revision: span("revision"), entry: span("entry"), pruned: undefined, redacted: undefined }, readRoute().namespace),
     sessionLink(who),
     h("h3", {}, summarizeGroup(changes)),
-    drawMembers(changes, changes.length <= UNFOLDED_MAX),
+    drawMembers(changes, () => changes.length <= UNFOLDED_MAX),
   ];
 }
 

@@ -8,19 +8,32 @@ import { count } from "./format.js";
 export const commandOf = ({ who: { user, impersonator, session, entry, reason, release } }) =>
   JSON.stringify([user, impersonator, reason, release?.id ?? session ?? entry]);
 
-// Returns a row {key, changes} for each command, in the place of its newest change. If the command
-// made several changes and isOpen(key), a row with `isMember` follows for each.
-export function groupRows(items, isOpen) {
+// The release of Helm, Argo CD or Flux that a change belongs to, if any.
+export const toolReleaseOf = ({ who: { release } }) => (release?.id.startsWith("apply:") ? undefined : release);
+
+// Returns a row {key, changes} for each command, in the place of its newest change, or of its oldest
+// for a release. A row with several changes has `isGroup`, and with `groupsAll` so has each release.
+// If it has that and isOpen(key), a row with `isMember` follows for each change.
+export function groupRows(items, isOpen, groupsAll = false) {
   const groups = new Map();
 
   for (const item of items) {
     const key = commandOf(item);
+    const changes = groups.get(key) ?? [];
 
-    (groups.get(key) ?? groups.set(key, []).get(key)).push(item);
+    if (item.who.release) {
+      groups.delete(key);
+    }
+    changes.push(item);
+    groups.set(key, changes);
   }
-  return [...groups].flatMap(([key, changes]) => (changes.length > 1 && isOpen(key)
-    ? [{ key, changes, isOpen: true }, ...changes.map((item) => ({ key: item.who.revision, changes: [item], isMember: true }))]
-    : { key, changes }));
+  return [...groups].flatMap(([key, changes]) => {
+    const isGroup = changes.length > 1 || (groupsAll && Boolean(toolReleaseOf(changes[0])));
+
+    return isGroup && isOpen(key)
+      ? [{ key, changes, isGroup, isOpen: true }, ...changes.map((item) => ({ key: item.who.revision, changes: [item], isMember: true }))]
+      : { key, changes, isGroup };
+  });
 }
 
 function tally(words) {

@@ -7,11 +7,11 @@ import { h, put } from "./dom.js";
 import { List, columns } from "./virtual_list.js";
 import { Past } from "./change_pager.js";
 import { details, groupDetails } from "./change_details.js";
-import { commandOf, groupRows, namespacesOf, summarizeGroup } from "./change_groups.js";
+import { commandOf, groupRows, namespacesOf, summarizeGroup, toolReleaseOf } from "./change_groups.js";
 import { automaticBox, drawOmissions } from "./omissions.js";
 import { empty, failed } from "./placeholders.js";
-import { actor, actorCell, briefSentence, count, intent, nameOf, objectCell, sentence, time } from "./format.js";
-import { change, read } from "./router.js";
+import { actor, actorCell, briefSentence, chartOf, clientName, count, intent, nameOf, objectCell, sentence, time } from "./format.js";
+import { address, change, read, remember } from "./router.js";
 import { TIME_EXAMPLES, describeWhen, pinWhen } from "./time_input.js";
 
 const TYPING_MS = 200;
@@ -42,15 +42,22 @@ const FILTERS = [
 
 const summaries = new Map(); // The descriptions of releases that have ended, or are being read.
 
-// A page of changes may have only a part of a release, so the server summarizes it.
-function drawReleaseSummary({ id }) {
+// A page of changes may have only a part of a release, so the server summarizes it. The start
+// of the release then replaces the time in `timeCell`.
+function drawReleaseSummary({ id }, timeCell) {
   const place = h("span", {});
 
   if (!summaries.has(id)) {
     summaries.set(id, ask(record("history", { release: id, namespace: read().namespace, limit: 1 })));
   }
-  summaries.get(id).then(({ release: { result, summary } }) => {
-    put(place, result !== "succeeded" && h("b", { class: "removed" }, `${result}: `), summary.text);
+  summaries.get(id).then(({ release }) => {
+    const { result, summary, start, description } = release;
+
+    put(place, result !== "succeeded" && h("b", { class: "removed" }, `${result}: `), summary.text,
+      !summary.chart && release.chart && `, chart ${chartOf(release)}`, description && h("q", { class: "quiet" }, description));
+    if (start.time) {
+      put(timeCell, time(start.time));
+    }
     if (result === "pending") {
       summaries.delete(id);
     }
@@ -62,15 +69,16 @@ function drawReleaseSummary({ id }) {
 }
 
 // The columns "Object" and "Change" of a command that made several changes.
-function drawGroup(changes, isOpen) {
-  const { release } = changes[0].who;
-  const isTool = release && !release.id.startsWith("apply:");
+function drawGroup(changes, isOpen, timeCell) {
+  const release = toolReleaseOf(changes[0]);
   const names = changes.slice(0, NAMES_SHOWN).map(({ object }) => nameOf(object)).join(", ");
 
   return [
     h("span", { class: "object" }, h("span", { role: "img", "aria-label": isOpen ? "Expanded" : "Collapsed" }, isOpen ? "▾ " : "▸ "),
-      h("b", {}, isTool ? release.title : count(changes.length, "change")), h("span", { class: "quiet" }, " ", namespacesOf(changes))),
-    h("span", { class: "what" }, intent(changes[0].who), isTool ? drawReleaseSummary(release) : [summarizeGroup(changes),
+      h("b", {}, release ? h("a", { href: address("release", { id: release.id, namespace: read().namespace }), tabindex: "-1" }, release.title)
+        : count(changes.length, "change")),
+      h("span", { class: "quiet" }, " ", namespacesOf(changes))),
+    h("span", { class: "what" }, intent(changes[0].who), release ? drawReleaseSummary(release, timeCell) : [summarizeGroup(changes),
       h("span", { class: "quiet" }, `: ${names}`, changes.length > NAMES_SHOWN && ` and ${changes.length - NAMES_SHOWN} more`)]),
   ];
 }
@@ -82,15 +90,17 @@ function drawChange(item, isMember) {
   return [object, h("span", { class: "what" }, isMember ? briefSentence({ ...item, who: { redacted: item.who.redacted } }) : sentence(item))];
 }
 
-function draw({ changes, isOpen, isMember = false }) {
+function draw({ changes, isGroup, isOpen, isMember = false }) {
   const [{ who }] = changes;
+  const place = who.release ? changes.at(-1).who : who;
+  const timeCell = h("span", { class: "time" }, time(place.time));
 
   return [
-    h("span", { class: "time" }, time(who.time)),
+    timeCell,
     actorCell(who),
-    h("span", { class: "with" }, who.reactor ? "" : who.with),
-    changes.length > 1 ? drawGroup(changes, isOpen) : drawChange(changes[0], isMember),
-    h("span", { class: "revision" }, who.revision),
+    h("span", { class: "with", title: who.reactor ? undefined : who.with }, who.reactor ? "" : clientName(who.with)),
+    isGroup ? drawGroup(changes, isOpen, timeCell) : drawChange(changes[0], isMember),
+    h("span", { class: "revision" }, place.revision),
   ];
 }
 
@@ -112,6 +122,7 @@ class Changes {
     this.words = (way.q ?? "").toLowerCase().split(/\s+/).filter(Boolean);
     this.canceller = new AbortController();
     this.toggled = new Set(); // The keys of the commands that the user has expanded or collapsed.
+    this.wanted = Number(way.open) || undefined; // The revision of the row that the address opens.
     this.list = new List({
       label: "Changes, newest first",
       head: columns("Time", "User", "Client", "Object", "Change", "Revision"),
@@ -150,7 +161,7 @@ class Changes {
   makeFilters() {
     const typed = (name) => (event) => {
       clearTimeout(this.timer);
-      this.timer = setTimeout(() => change({ [name]: event.target.value.trim() }), TYPING_MS);
+      this.timer = setTimeout(() => change({ [name]: event.target.value.trim(), open: "", member: "" }), TYPING_MS);
     };
     const field = (name, attributes) => h("input", {
       name, value: this.way[name], autocomplete: "off", spellcheck: "false", oninput: typed(name), ...attributes,
@@ -263,7 +274,7 @@ class Changes {
     });
     const found = visible(matching, this.way);
     const hidden = this.explainFilters(matching.length - found.length);
-    const rows = groupRows(found, (key) => this.toggled.has(key) !== Boolean(this.way.session));
+    const rows = groupRows(found, (key) => this.toggled.has(key) !== Boolean(this.way.session), !this.way.type && !this.way.q);
     // New rows must not move the selection to another change.
     const at = Math.max(0, this.list.at);
     const movedTo = rows.findIndex(({ key }) => key === this.list.items[at]?.key);
@@ -277,6 +288,26 @@ class Changes {
     }
     this.list.set(rows, movedTo < 0 ? 0 : movedTo - at);
     this.completeOpened(rows);
+    this.openWanted(rows);
+  }
+
+  // Opens the row that the address names, once its page is loaded.
+  openWanted(rows) {
+    const { wanted, past } = this;
+    const at = wanted ? rows.findLastIndex(({ changes, isMember }) =>
+      (this.way.member || !isMember) && changes.some(({ who }) => who.revision === wanted)) : -1;
+
+    if (at >= 0 && this.way.member && rows[at].isGroup) {
+      this.toggle(rows[at]);
+    } else if (at >= 0) {
+      this.wanted = undefined;
+      this.list.move(at);
+      this.open(rows[at]);
+    } else if (wanted && !past.isOver && past.to >= wanted) {
+      this.read();
+    } else {
+      this.wanted = undefined;
+    }
   }
 
   // The command in the side panel may still be running, or may continue on the next page.
@@ -293,13 +324,17 @@ class Changes {
 
   // -- One change ---------------------------------------------------------------------------------
 
+  toggle({ key }) {
+    if (!this.toggled.delete(key)) {
+      this.toggled.add(key);
+    }
+    this.show();
+  }
+
   activate(row) {
     this.open(row);
-    if (row.changes.length > 1) {
-      if (!this.toggled.delete(row.key)) {
-        this.toggled.add(row.key);
-      }
-      this.show();
+    if (row.isGroup) {
+      this.toggle(row);
     }
   }
 
@@ -308,6 +343,7 @@ class Changes {
     const close = () => this.close();
 
     this.side.hidden = false;
+    remember({ open: changes[0].who.revision, member: row.isMember });
     if (row !== this.opened) {
       this.opened = row;
       put(this.side, changes.length > 1 ? groupDetails(changes, close) : details(changes[0], close)).scrollTop = 0;
@@ -319,6 +355,7 @@ class Changes {
     const wasOpen = !this.side.hidden;
 
     this.side.hidden = true;
+    remember({ open: "", member: "" });
     this.list.element.focus();
     return wasOpen;
   }

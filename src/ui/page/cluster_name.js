@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Names the cluster in the header, in the browser's tab and in dialogs.
 
-import { h, put } from "./dom.js";
+import { h, plain, put } from "./dom.js";
 
 let cluster = {};
 let alerts = 0;
+let pageName;
 
 // Many kubeconfigs use the same name, so the server's address is always shown with it.
 function draw() {
@@ -19,7 +20,12 @@ export const clusterName = () => h("span", { class: "cluster-name" }, draw());
 // `number` counts the unhealthy workloads.
 export function setTitle(number) {
   alerts = number;
-  document.title = `${alerts > 0 ? `(${alerts}) ` : ""}${[cluster.name ?? "reckon", cluster.host].filter(Boolean).join(" · ")}`;
+  document.title = `${alerts > 0 ? `(${alerts}) ` : ""}${[pageName && plain(pageName), cluster.name ?? "reckon", cluster.host].filter(Boolean).join(" · ")}`;
+}
+
+export function setPageName(name) {
+  pageName = name;
+  setTitle(alerts);
 }
 
 export function setCluster(name, server) {

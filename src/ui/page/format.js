@@ -75,6 +75,19 @@ export function actorCell(who) {
     namespace && h("span", { class: "quiet" }, ` ${namespace}`));
 }
 
+// A user's name, which may be undefined, where there is room for all of it.
+export function accountInFull(user) {
+  const [, namespace, name] = ACCOUNT.exec(user ?? "") ?? [];
+
+  return name ? h("span", { title: user }, name, h("span", { class: "quiet" }, `, a service account in ${namespace}`)) : user;
+}
+
+// Argo CD's programs and its field manager (argo-cd cmd/main.go and common/common.go).
+export const clientName = (name) => (/^argocd-(application-controller|controller|server)$/.test(name) ? "Argo CD" : name);
+
+// Such as "shop 1.4.0"; undefined if the release's chart is unknown.
+export const chartOf = ({ chart, chartVersion = "" }) => chart && `${chart} ${chartVersion}`;
+
 // A link to the page of a release, which may be undefined. Roles count in the given namespace.
 export const releaseLink = (release, namespace) => release && h("a", { href: address("release", { id: release.id, namespace }) }, release.title);
 

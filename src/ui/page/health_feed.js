@@ -105,7 +105,7 @@ class ChangeRange {
 // Reads data that may be forbidden or unsupported. It is not retried if `previous` was refused.
 async function readOptional(path, previous, signal) {
   try {
-    return previous.refusal ? previous : await ask(path, { signal });
+    return previous.refusal ? previous : await ask(path, { signal }) ?? { refusal: 404 };
   } catch (error) {
     if (error.code !== 403 && error.code !== 404) {
       throw error;
@@ -163,7 +163,7 @@ export class Feed {
 
   async readStatus(signal) {
     [this.deadlines, this.mirror] = await Promise.all([
-      readOptional("/apis/reckon.dev/v1/rollbackdeadlines", this.deadlines, signal), readOptional("/record/mirror", this.mirror, signal)]);
+      readOptional("/apis/reckon.dev/v1/rollbackdeadlines", this.deadlines, signal), readOptional("/record/mirror?optional=true", this.mirror, signal)]);
   }
 
   // Reloads outdated data, and returns whether there was any.

@@ -81,17 +81,22 @@ function summarize({ changes, consequences, incomplete, omitted, refused, restar
 export function drawPlan(answer) {
   const { breakage = [], changes, consequences = [], incomplete, manifests, notChecked, omitted, refused, restarts, to, time: when } = answer;
   const { accepted = [], entries, notPredicted = [], uncertain = [], waitsFor } = answer;
-  const listed = consequences.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, consequences.map(drawConsequence))];
+  // A warning, such as that Helm will not know of a revert, must not be below a long diff.
+  const warnings = consequences.filter(({ effect }) => effect === "warning");
+  const warned = warnings.length > 0 && h("ul", { class: "warnings" }, warnings.map(drawConsequence));
+  const others = consequences.filter(({ effect }) => effect !== "warning");
+  const listed = others.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, others.map(drawConsequence))];
   const unchecked = omissionsOf({ coverage: answer.coverage, notChecked }).map((text) => h("p", { class: "caution" }, text));
 
   if (changes.length === 0) {
-    return [h("p", {}, "Nothing to do: there are no changes to revert."), unchecked, listed];
+    return [h("p", {}, "Nothing to do: there are no changes to revert."), warned, unchecked, listed];
   }
   return [
     h("p", {}, `${count(changes.length, "change")}, as of revision ${to}, `, fullTime(when), ". ",
       summarize({ changes, consequences, incomplete, omitted, refused, restarts })),
     refused > 0 && h("p", { class: "removed" }, `${count(refused, "object")} cannot be restored, so the plan cannot be applied. An option may help.`),
     incomplete && h("p", { class: "removed" }, "The plan is too large to predict all of its consequences. Preview one namespace or workload at a time."),
+    warned,
     unchecked,
     entries > 1 && h("p", { class: "caution" }, `This takes ${entries} log entries, and is not atomic.`, waitsFor && ` Between them, it waits for ${waitsFor}.`),
     notPredicted.map((text) => h("p", { class: "caution" }, `Not predicted: ${text}.`)),

@@ -83,6 +83,9 @@ export class List {
       class: "row", role: "option", id: `list${this.number}-${at}`,
       "aria-posinset": at + 1, "aria-setsize": this.items.length,
       onclick: (event) => {
+        if (event.target.closest("a[href]")) {
+          return;
+        }
         this.move(at);
         this.onopen?.(item, event.target);
       },

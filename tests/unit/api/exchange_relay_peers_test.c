@@ -5,6 +5,7 @@
 #include "api/front_impl.h"
 #include "api/http/gzip.h"
 #include "api/kubelet/kubelet_endpoint.h"
+#include "base/compression.h"
 #include "security/user_tokens.h"
 #include "state/mirror.h"
 #include "support/identity_rig.h"
@@ -321,7 +322,7 @@ static void assert_page(const char *encoding, const char *expected)
     api_rig_request(&rig.api, "GET", PROXY, "", bytes_of(NULL, 0), &answer);
     buffer_clear(&page);
     assert_int_equal(
-        gzip_decompress(
+        compression_gunzip(
             bytes_of(answer.text.base + answer.body_at, answer.text.size - answer.body_at), &page),
         ERR_OK);
     assert_string_equal(case_string(buffer_bytes(&page)), expected);

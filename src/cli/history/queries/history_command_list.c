@@ -4,6 +4,8 @@
  */
 #include "cli/history/history_command.h"
 
+#include "cli/output/word_wrap.h"
+#include "history/releases/release.h"
 #include "schema/history/history_field.h"
 
 static void write_history(struct history_printer *writing, const struct doc *answer)
@@ -27,7 +29,7 @@ static void write_history(struct history_printer *writing, const struct doc *ans
     FOR_EACH (item, items) {
         const struct doc *who = GET(item, HistoryItem.who);
         text_table_format(table, "%lld", (long long)GET_INT(who, Author.revision));
-        text_table_add(table, GET_TEXT(who, Author.time));
+        text_table_add(table, history_command_time(item));
         if (HAS(item, HistoryItem.release)) {
             history_command_add_release(writing, item);
             text_table_end_line(table);
@@ -48,7 +50,17 @@ enum exit_code run_history(const struct arguments *arguments)
 {
     const history_write_fn on_answered =
         arguments->patch ? history_command_write_patches : write_history;
+    const char *object = arguments->operands[0];
 
+    if (object != NULL && release_is_reference(bytes_of_string(object))) {
+        if (arguments->patch || arguments->watch) {
+            word_wrap_format(stderr, "reckon history: a list of releases excludes -p and --watch. "
+                                     "reckon show prints the changes of one.");
+            return EXIT_CODE_USAGE;
+        }
+        return history_command_run(
+            arguments, QUERY_HISTORY, NULL, object, history_command_write_revisions);
+    }
     return arguments->watch ? history_command_watch(arguments, on_answered)
                             : history_command_run(arguments, QUERY_HISTORY, NULL,
                                   arguments->operands[0], on_answered);

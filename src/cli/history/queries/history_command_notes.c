@@ -7,6 +7,7 @@
 #include "cli/history/history_command.h"
 #include "cli/history/queries/coverage_notes.h"
 #include "cli/output/word_wrap.h"
+#include "history/releases/release.h"
 #include "schema/history/history_field.h"
 
 #define NOTE(...) word_wrap_format(stderr, __VA_ARGS__)
@@ -39,6 +40,18 @@ static void note_release(const struct doc *answer)
         NOTE("With a role in one namespace, name it with -n.");
     } else if (GET_COUNT(answer, HistoryResult.items) == 0) {
         NOTE("No changes of this release were found.");
+    }
+}
+
+static void note_revisions(const struct query_question *question, const struct doc *answer)
+{
+    if (GET_BOOL(answer, HistoryResult.more)) {
+        NOTE("Older releases exist: use --last N to list more.");
+    } else if (GET_COUNT(answer, HistoryResult.items) == 0) {
+        NOTE("No releases found in this period.");
+    }
+    if (!question->request.all && !text_begins(question->request.releases_of, "helm/")) {
+        NOTE("Syncs that repeat what was deployed, as self-heal does, are hidden: add --all.");
     }
 }
 
@@ -147,6 +160,12 @@ void history_command_print_notes(const struct query_question *question, const st
     coverage_notes_print_answer(answer);
     if (question->request.release.size > 0) {
         note_release(answer);
+    } else if (question->request.releases_of.size > 0) {
+        note_revisions(question, answer);
+    } else if (question->verb == QUERY_DIFF && release_is_reference(question->request.from)) {
+        if (GET_COUNT(answer, DiffResult.items) == 0) {
+            NOTE("No differences found.");
+        }
     } else if (question->request.revision != 0) {
         note_entry(question, answer);
     } else if (question->verb == QUERY_HISTORY || question->verb == QUERY_DIFF) {

@@ -25,49 +25,129 @@ static struct bytes describe_start(
 {
     const struct bytes initiator = GET_TEXT(release, Release.initiator);
     const struct bytes requester = GET_TEXT(release, Release.requester);
-    const struct bytes claimed = initiator.size > 0 ? initiator : user;
-    const bool is_unverified = requester.size > 0 && !bytes_are_equal(requester, claimed);
+    const bool is_automatic = initiator.size == 0;
+    const struct bytes starter = is_automatic ? user : initiator;
+    const bool is_claimed = requester.size > 0 && !bytes_are_equal(requester, starter);
 
-    if (is_unverified && initiator.size == 0) {
+    if (is_claimed && is_automatic) {
         return text_format(arena, "automatically, according to %.*s", TEXT_OF(requester));
     }
-    if (is_unverified) {
+    if (is_claimed) {
         return text_format(
             arena, "by %.*s, according to %.*s", TEXT_OF(initiator), TEXT_OF(requester));
     }
-    if (bytes_are_equal(claimed, user)) {
-        return bytes_of(NULL, 0);
+    return bytes_are_equal(starter, user) ? bytes_of(NULL, 0)
+                                          : text_format(arena, "by %.*s", TEXT_OF(initiator));
+}
+
+/* "shop-1.4.0", as Helm spells it; empty if it is unknown. */
+static struct bytes chart_of(struct arena *arena, const struct doc *release)
+{
+    return HAS(release, Release.chart)
+               ? text_format(arena, "%.*s-%.*s", TEXT_OF(GET_TEXT(release, Release.chart)),
+                     TEXT_OF(GET_TEXT(release, Release.chartVersion)))
+               : bytes_of(NULL, 0);
+}
+
+/* Helm's description, unless it is one that says no more than the result (helm
+ * pkg/action/install.go and upgrade.go). */
+static struct bytes remark_of(const struct doc *release)
+{
+    const struct bytes text = GET_TEXT(release, Release.description);
+
+    return text_is(text, "Install complete") || text_is(text, "Upgrade complete")
+               ? bytes_of(NULL, 0)
+               : text;
+}
+
+static struct bytes extend(
+    struct arena *arena, struct bytes text, const char *separator, struct bytes more)
+{
+    return more.size > 0 ? text_format(arena, "%.*s%s%.*s", TEXT_OF(text), separator, TEXT_OF(more))
+                         : text;
+}
+
+/* Add who started the release, its reason and Helm's description to `text`. */
+static struct bytes explain(struct arena *arena, struct bytes text, const struct doc *item)
+{
+    const struct doc *release = GET(item, HistoryItem.release), *who = GET(item, HistoryItem.who);
+    const struct bytes reason = GET_TEXT(who, Author.reason);
+
+    text = extend(
+        arena, text, "; started ", describe_start(arena, release, GET_TEXT(who, Author.user)));
+    if (reason.size > 0) {
+        text = text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(text), TEXT_OF(reason));
     }
-    return text_format(arena, "by %.*s", TEXT_OF(initiator));
+    return extend(arena, text, "; Helm: ", remark_of(release));
+}
+
+static void add_author(struct history_printer *writing, const struct doc *item)
+{
+    const struct doc *release = GET(item, HistoryItem.release), *who = GET(item, HistoryItem.who);
+    const struct bytes other = history_command_other_client(who, GET_TEXT(release, Release.title));
+    struct doc author = tree_shallow(&writing->tree, who);
+
+    SET_FIELD(&writing->tree, &author, Author.with,
+        doc_string(other.size > 0 ? other : action_of(writing->tree.arena, release)));
+    (void)doc_object_remove(&author, KEY_BYTES(Author.release));
+    history_command_add_author(writing, &author);
+}
+
+static struct bytes result_of(const struct doc *release)
+{
+    return TEXT_IS(release, Release.result, "succeeded") && GET_BOOL(release, Release.repeat)
+               ? bytes_of_string("repeated")
+               : GET_TEXT(release, Release.result);
+}
+
+void history_command_write_revisions(struct history_printer *writing, const struct doc *answer)
+{
+    static const char *const titles[] = {
+        "RELEASE", "TIME", "USER", "CLIENT", "RESULT", "CHART", "CHANGE"};
+    struct text_table *table = &writing->table;
+    struct arena *arena = writing->tree.arena;
+
+    writing->names_releases = terminal_style_of(stdout).columns > 0;
+    for (size_t i = 0; i < sizeof titles / sizeof titles[0]; i++) {
+        text_table_add(table, bytes_of_string(titles[i]));
+    }
+    text_table_end_line(table);
+    FOR_EACH (item, GET_LIST(answer, HistoryResult.items)) {
+        const struct doc *release = GET(item, HistoryItem.release);
+        const struct bytes chart = chart_of(arena, release), time = history_command_time(item);
+
+        text_table_add(table, GET_TEXT(release, Release.title));
+        text_table_add(table, time.size > 0 ? time : bytes_of_string("unknown"));
+        add_author(writing, item);
+        text_table_add(table, result_of(release));
+        text_table_add(table, chart.size > 0 ? chart : bytes_of_string("-"));
+        text_table_add(table, explain(arena, GET_TEXT(release, Release.summary.text), item));
+        text_table_end_line(table);
+    }
+}
+
+struct bytes history_command_time(const struct doc *item)
+{
+    const struct bytes start = GET_TEXT(item, HistoryItem.release.start.time);
+
+    return start.size > 0 ? start : GET_TEXT(item, HistoryItem.who.time);
 }
 
 void history_command_add_release(struct history_printer *writing, const struct doc *item)
 {
-    const struct doc *release = GET(item, HistoryItem.release), *who = GET(item, HistoryItem.who);
-    const struct bytes result = GET_TEXT(release, Release.result),
-                       reason = GET_TEXT(who, Author.reason);
-    const struct bytes other = history_command_other_client(who, GET_TEXT(release, Release.title));
+    const struct doc *release = GET(item, HistoryItem.release);
     struct bytes text = GET_TEXT(release, Release.summary.text);
-    struct doc author = tree_shallow(&writing->tree, who);
     struct arena *arena = writing->tree.arena;
-    const struct bytes start = describe_start(arena, release, GET_TEXT(who, Author.user));
 
-    SET_FIELD(&writing->tree, &author, Author.with,
-        doc_string(other.size > 0 ? other : action_of(arena, release)));
-    (void)doc_object_remove(&author, KEY_BYTES(Author.release));
-    history_command_add_author(writing, &author);
+    add_author(writing, item);
     text_table_add(&writing->table, GET_TEXT(release, Release.title));
-    if (!text_is(result, "succeeded") || GET_BOOL(release, Release.repeat)) {
-        text = text_format(arena, "%.*s: %.*s",
-            TEXT_OF(text_is(result, "succeeded") ? bytes_of_string("repeated") : result),
-            TEXT_OF(text));
+    if (!text_is(result_of(release), "succeeded")) {
+        text = extend(arena, result_of(release), ": ", text);
     }
-    if (start.size > 0) {
-        text = text_format(arena, "%.*s; started %.*s", TEXT_OF(text), TEXT_OF(start));
+    if (!HAS(release, Release.summary.chart)) {
+        text = extend(arena, text, ", chart ", chart_of(arena, release));
     }
-    text_table_add(&writing->table,
-        reason.size > 0 ? text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(text), TEXT_OF(reason))
-                        : text);
+    text_table_add(&writing->table, explain(arena, text, item));
 }
 
 /* -- reckon show ------------------------------------------------------------------------------- */
@@ -102,6 +182,9 @@ static void print_header(struct arena *arena, const struct doc *release, const s
     print_line("Source:   ",
         field_get_text(
             release, HAS(release, Release.link) ? FIELD(Release.link) : FIELD(Release.repository)));
+    print_line("Chart:    ", extend(arena, chart_of(arena, release), ", app version ",
+                                 GET_TEXT(release, Release.appVersion)));
+    print_line("Helm:     ", GET_TEXT(release, Release.description));
     print_line("Previous: ", GET_TEXT(release, Release.previous));
     print_line("Reason:   ", GET_TEXT(who, Author.reason));
 }
@@ -145,7 +228,8 @@ static void print_summary(struct history_printer *writing, const struct doc *sum
                 counted[i].label, count);
         }
     }
-    print_line("Also:     ", rest);
+    print_line(
+        "Also:     ", extend(arena, rest, "; chart ", GET_TEXT(summary, ReleaseSummary.chart)));
 }
 
 static bool is_hook(const struct doc *item)

@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "api/http/gzip.h"
 #include "base/auto.h"
+#include "base/compression.h"
 #include "base/memory_budget.h"
 #include "base/text.h"
 #include "base/try.h"
@@ -341,7 +341,7 @@ static enum err plan(struct redacting *redacting, const struct arguments *argume
         .to = to,
         .keeps_live = arguments->keep_live,
         .round_size = round_size(),
-        .gunzip = gzip_decompress,
+        .gunzip = compression_gunzip,
         .find_key = find_key,
         .read_live = read_live,
         .data = redacting};

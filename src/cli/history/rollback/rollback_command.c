@@ -617,9 +617,27 @@ static const char *command_name(const struct arguments *arguments, bool only_gon
     return rollback_command_is_revert(arguments) ? "revert" : "rollback";
 }
 
+/* The namespace that is rolled back is also the default for a Helm release. */
+static enum err resolve_releases(struct rollback *rollback, struct arguments *resolved)
+{
+    struct arguments context = *resolved;
+    struct bytes name = bytes_of_string(resolved->operands_count > 0 ? resolved->operands[0] : "");
+    struct bytes type;
+
+    if (context.namespace == NULL && text_next(&name, '/', &type) && name.size > 0 &&
+        schema_kind_named(type) == builtin_kind(KIND_NAMESPACE)) {
+        context.namespace = (const char *)name.base;
+    }
+    TRY(history_command_resolve_release(
+        &context, &resolved->moment, &rollback->arena, &rollback->error));
+    return history_command_resolve_release(
+        &context, &resolved->until, &rollback->arena, &rollback->error);
+}
+
 enum exit_code rollback_command_run(const struct arguments *arguments, bool only_gone)
 {
-    struct rollback rollback = {.arguments = arguments,
+    struct arguments resolved = *arguments;
+    struct rollback rollback = {.arguments = &resolved,
         .name = command_name(arguments, only_gone),
         .call = kubectl_call_of(arguments)};
     bool is_usage;
@@ -633,6 +651,9 @@ enum exit_code rollback_command_run(const struct arguments *arguments, bool only
     }
     is_usage = err != ERR_OK;
     if (!is_usage) {
+        err = resolve_releases(&rollback, &resolved);
+    }
+    if (err == ERR_OK) {
         err = send_request(&rollback, only_gone);
     }
     if (err != ERR_OK && err != ERR_REFUSED) { /* ERR_REFUSED is already printed. */

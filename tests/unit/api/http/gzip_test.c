@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/compression.h"
 #include "base/text.h"
 #include "support/api_rig.h"
 #include "unit/unit.h"
@@ -24,8 +25,8 @@ TEST(truncated_or_oversized_data_is_refused)
 
     assert_int_equal(buffer_append(&data, "hello", 5), ERR_OK);
     assert_int_equal(gzip_compress(&data), ERR_OK);
-    assert_int_equal(gzip_decompress(bytes_of(data.base, data.size - 1), &out), ERR_MALFORMED);
-    assert_int_equal(gzip_decompress(buffer_bytes(&data), &out), ERR_TOO_BIG);
+    assert_int_equal(compression_gunzip(bytes_of(data.base, data.size - 1), &out), ERR_MALFORMED);
+    assert_int_equal(compression_gunzip(buffer_bytes(&data), &out), ERR_TOO_BIG);
 }
 
 #define MAPS "/api/v1/namespaces/one/configmaps"
@@ -43,7 +44,7 @@ static void assert_compressed(struct api_rig *rig, const char *path, bool is_com
         text_is(api_answer_header(&zipped, "Content-Encoding"), "gzip"), is_compressed);
     body = buffer_rest(&zipped.text, zipped.body_at, SIZE_MAX);
     if (is_compressed) {
-        assert_int_equal(gzip_decompress(body, &plain), ERR_OK);
+        assert_int_equal(compression_gunzip(body, &plain), ERR_OK);
         body = buffer_bytes(&plain);
     }
     assert_true(bytes_are_equal(body, buffer_rest(&answer.text, answer.body_at, SIZE_MAX)));

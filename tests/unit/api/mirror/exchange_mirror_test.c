@@ -45,6 +45,7 @@ TEST(a_mirror_serves_reads_and_refuses_writes)
 {
     api_rig_init(&rig, NULL);
     assert_int_equal(ask("GET", "/record/mirror", ""), 404);
+    assert_int_equal(ask("GET", "/record/mirror?optional=true", ""), 204);
     assert_int_equal(ask("POST", "/", "{}"), 405);
     become_mirror("staleSince: T");
     assert_int_equal(ask("GET", "/record/mirror", ""), 200);

@@ -109,7 +109,8 @@ TEST_WITH(invalid_queries_are_reported, set_up, tear_down)
     assert_refused(asked, "revision 9 does not exist yet");
     asked.request.from = bytes_of_string("soon");
     assert_refused(asked, "\"soon\": expected a revision, a timestamp such as "
-                          "2026-01-02T03:04:05Z, or a relative time such as -15m");
+                          "2026-01-02T03:04:05Z, a relative time such as -15m, or a release such "
+                          "as helm/shop@3");
 }
 
 TEST_WITH(times_bound_a_history, set_up, tear_down)

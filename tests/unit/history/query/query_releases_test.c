@@ -3,6 +3,7 @@
 #include "history/query/query_releases.h"
 
 #include "api/history/history_request.h"
+#include "base/auto.h"
 #include "base/text.h"
 #include "history/query/query_question.h"
 #include "support/release_rig.h"
@@ -13,12 +14,15 @@
 #define FORMAT(...) ((const char *)text_format(yaml_doc_arena(), __VA_ARGS__).base)
 
 static struct doc answer;
+static unsigned flags;
 
 /* `parameters` are "NAME=VALUE&...". Returns the titles of the releases and the names of the other
  * items, or the error. */
 static const char *ask(enum query_verb verb, const char *parameters)
 {
-    const struct history_query query = {.log = &release_rig.log, .flags = QUERY_ACTORS};
+    AUTO(view_release) struct view *types = state_view(release_rig.state);
+    const struct history_query query = {
+        .log = &release_rig.log, .types = types, .flags = QUERY_ACTORS | flags};
     struct query_question question = {.verb = verb};
     struct history_warnings warnings;
     struct error error = {0};
@@ -76,18 +80,18 @@ static void deploy(void)
 
 RIG_TEST(pages_list_each_release_once_and_complete)
 {
-    static const char *const rows[] = {"helm/shop@2", "helm/db@1", "d", "c", "helm/shop@1"};
+    static const char *const rows[] = {"d", "c", "helm/db@1", "helm/shop@2", "helm/shop@1"};
     const char *page = "start";
 
     deploy();
     assert_string_equal(
-        ask(QUERY_HISTORY, "group=releases"), "helm/shop@2 helm/db@1 d c helm/shop@1");
+        ask(QUERY_HISTORY, "group=releases"), "d c helm/db@1 helm/shop@2 helm/shop@1");
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_string_equal(
             ask(QUERY_HISTORY, FORMAT("group=releases&limit=1&continue=%s", page)), rows[i]);
-        if (i == 0) {
+        if (i == 3) {
             assert_string_equal(text_at("items.0.release.summary.text"),
-                "a: data.v one → two, b: data.v one → two");
+                "a: data.v one → two, b: data.v one → two, 1 created");
         }
         page = text_at("continue");
     }
@@ -115,6 +119,66 @@ RIG_TEST(a_release_shows_its_members_and_no_values)
     assert_string_equal(ask(QUERY_HISTORY, "release=helm/shop&to=5"), err_text(ERR_INVALID));
 }
 
+RIG_TEST(the_releases_of_one_name_are_listed)
+{
+    deploy();
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=helm/shop"), "helm/shop@2 helm/shop@1");
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=helm/shop@1"), "helm/shop@1");
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=helm/shop&to=5"), "helm/shop@1");
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=helm/shop&from=helm/shop@1"), "helm/shop@2");
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=helm/shop&limit=1"), "helm/shop@2");
+    assert_true(tree_is_true(&answer, "more"));
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=helm/none"), err_text(ERR_NOT_FOUND));
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=apply:3"), err_text(ERR_INVALID));
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=helm/shop&user=ci"), err_text(ERR_INVALID));
+}
+
+RIG_TEST(a_release_is_a_point_in_time)
+{
+    deploy();
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@1&to=helm/shop@2"), "e a b");
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@1&type=cm"), "a b");
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@2&to=helm/shop@2"), "");
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@2"), "");
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@1&to=helm/db@1&type=cm"), "a c d");
+    assert_string_equal(ask(QUERY_HISTORY, "type=cm&to=helm/shop@1"), "b a");
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@2&to=helm/shop@1"), err_text(ERR_INVALID));
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@9"), err_text(ERR_NOT_FOUND));
+    assert_string_equal(ask(QUERY_DIFF, "release=helm/shop@1..2"), err_text(ERR_INVALID));
+    (void)release_rig_helm("shop", 3, "pending-upgrade");
+    assert_string_equal(ask(QUERY_HISTORY, "to=helm/shop@3"), err_text(ERR_INVALID));
+}
+
+RIG_TEST(a_release_names_its_neighbors)
+{
+    deploy();
+    (void)ask(QUERY_HISTORY, "release=helm/shop@1&neighbors=true");
+    assert_string_equal(text_at("earlier.title"), "");
+    assert_string_equal(text_at("later.title"), "helm/shop@2");
+    (void)ask(QUERY_HISTORY, "release=helm/shop@2&neighbors=true");
+    assert_string_equal(text_at("earlier.title"), "helm/shop@1");
+    assert_string_equal(text_at("later.title"), "");
+    assert_string_equal(ask(QUERY_HISTORY, "neighbors=true"), err_text(ERR_INVALID));
+}
+
+RIG_TEST(the_description_needs_the_data_of_the_secret)
+{
+    (void)release_rig_helm("shop", 1, "pending-install");
+    (void)release_rig_put("secrets/prod/sh.helm.release.v1.shop.v1",
+        FORMAT("metadata: {labels: {owner: helm, name: shop, version: '1', status: failed}}, "
+               "data: {release: '%s'}",
+            release_rig_pack("{\"info\":{\"description\":\"bad 'hunter2'\"}}", true)));
+    (void)ask(QUERY_HISTORY, "release=helm/shop");
+    assert_string_equal(text_at("release.description"), "bad …");
+    (void)ask(QUERY_HISTORY, "release=helm/shop&secrets=true");
+    assert_string_equal(text_at("release.description"), "bad 'hunter2'");
+    flags = QUERY_SECRET_METADATA;
+    (void)ask(QUERY_HISTORY, "release=helm/shop");
+    flags = 0;
+    assert_string_equal(text_at("release.result"), "failed");
+    assert_string_equal(text_at("release.description"), "");
+}
+
 RIG_TEST(history_names_releases_only_on_request)
 {
     deploy();
@@ -130,7 +194,57 @@ RIG_TEST(a_query_for_the_type_of_the_records_lists_them)
     assert_string_equal(ask(QUERY_HISTORY, "group=releases&type=secrets&limit=2"),
         "sh.helm.release.v1.shop.v2 sh.helm.release.v1.shop.v1");
     assert_string_equal(
-        ask(QUERY_HISTORY, "group=releases&type=cm"), "helm/shop@2 d c helm/shop@1");
+        ask(QUERY_HISTORY, "group=releases&type=cm"), "d c helm/shop@2 helm/shop@1");
+}
+
+/* A sync of the commit that is already deployed. It writes `value` unless that is NULL. */
+static void repeat_sync(const char *initiator, const char *phase, const char *value)
+{
+    const char *key = "applications.argoproj.io/prod/shop";
+    const char *history = "history: [{revision: aaaaaaa}]";
+
+    release_rig_as(ARGO_CD_USER, "argocd-application-controller/v3");
+    (void)release_rig_put(key, FORMAT("status: {%s}", history));
+    (void)release_rig_put(key, FORMAT("operation: {sync: {revision: aaaaaaa}, initiatedBy: {%s}}, "
+                                      "status: {%s, operationState: {phase: Running}}",
+                                   initiator, history));
+    if (value != NULL) {
+        (void)release_rig_put(
+            "configmaps/prod/a", FORMAT("metadata: {annotations: {argocd.argoproj.io/tracking-id: "
+                                        "'prod_shop:/ConfigMap:prod/a'}}, data: {v: %s}",
+                                     value));
+    }
+    (void)release_rig_put(key, FORMAT("status: {%s, operationState: {phase: %s}}", history, phase));
+}
+
+static int count_syncs(void)
+{
+    int count = 0;
+
+    (void)ask(QUERY_HISTORY, "group=releases");
+    for (uint32_t i = 0; i < tree_count(tree_at(&answer, "items")); i++) {
+        count += tree_at(&tree_at(&answer, "items")->elements[i], "release") != NULL;
+    }
+    return count;
+}
+
+RIG_TEST(an_automatic_repeat_that_changes_nothing_has_no_row)
+{
+    (void)release_rig_put(
+        "customresourcedefinitions.apiextensions.k8s.io//applications.argoproj.io",
+        "spec: {group: argoproj.io, scope: Namespaced, names: &names {plural: applications, "
+        "singular: application, kind: Application, listKind: ApplicationList}, versions: [{name: "
+        "v1alpha1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, "
+        "x-kubernetes-preserve-unknown-fields: true}}}]}, status: {acceptedNames: *names, "
+        "conditions: [{type: Established, status: 'True'}]}");
+    repeat_sync("automated: true", "Succeeded", NULL);
+    assert_int_equal(count_syncs(), 0);
+    repeat_sync("automated: true", "Succeeded", "healed");
+    assert_int_equal(count_syncs(), 1);
+    repeat_sync("automated: true", "Failed", NULL);
+    assert_int_equal(count_syncs(), 2);
+    repeat_sync("username: ann", "Succeeded", NULL);
+    assert_int_equal(count_syncs(), 3);
 }
 
 RIG_TEST(blame_and_why_name_the_release)

@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "api/http/gzip.h"
 #include "base/auto.h"
+#include "base/compression.h"
 #include "support/history_rig.h"
 #include "unit/unit.h"
 
@@ -34,7 +34,7 @@ TEST(an_entry_passes_although_it_resembles_one_that_was_ruled_out)
     value_set_init(&values, 1 << 20);
     assert_int_equal(value_set_add(&values, bytes_of_string("swordfish")), ERR_OK);
     assert_int_equal(entry_filter_init(&filter,
-                         &(struct value_search){.values = &values, .gunzip = gzip_decompress}),
+                         &(struct value_search){.values = &values, .gunzip = compression_gunzip}),
         ERR_OK);
     for (size_t i = 0; i < sizeof leaks / sizeof leaks[0]; i++) {
         assert_false(passes(&filter, "a", clean));

@@ -9,8 +9,8 @@
 
 #include <stdio.h>
 
-#include "api/http/gzip.h"
 #include "base/auto.h"
+#include "base/compression.h"
 #include "base/text.h"
 #include "history/redact/redaction.h"
 #include "history/redact/snapshot_redactor.h"
@@ -61,7 +61,7 @@ static inline enum err plan(struct redaction_options options)
         options.key = bytes_of(key, sizeof key - 1);
     }
     options.has_replacements = has_replacements;
-    options.gunzip = gzip_decompress;
+    options.gunzip = compression_gunzip;
     options.read_live = read_live;
     options.data = &rig;
     error = (struct error){0};

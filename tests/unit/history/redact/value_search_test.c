@@ -6,6 +6,7 @@
 #include "api/http/gzip.h"
 #include "base/auto.h"
 #include "base/base64.h"
+#include "base/compression.h"
 #include "support/alloc_fault.h"
 #include "unit/unit.h"
 
@@ -18,7 +19,7 @@ static enum err search(const char *value, struct bytes text)
     static struct value_search_cache cache;
     AUTO(value_set_deinit) struct value_set set = {0};
     struct value_search search = {
-        .values = &set, .mode = VALUE_SET_WORD, .gunzip = gzip_decompress};
+        .values = &set, .mode = VALUE_SET_WORD, .gunzip = compression_gunzip};
     enum err result;
 
     value_set_init(&set, 1 << 20);
@@ -200,7 +201,7 @@ TEST(a_cached_miss_hides_no_other_text)
         assert_int_equal(
             value_search_run(&search, bytes_of_string("H4sIAAAAAAAAAAAA")), ERR_TOO_BIG);
     }
-    search.gunzip = gzip_decompress;
+    search.gunzip = compression_gunzip;
     assert_int_equal(value_search_run(&search, bytes_of_string("H4sIAAAAAAAAAAAA")), ERR_NOT_FOUND);
 }
 
@@ -275,7 +276,7 @@ static unsigned decompressions;
 static enum err count_gunzip(struct bytes compressed, struct buffer *out)
 {
     decompressions++;
-    return gzip_decompress(compressed, out);
+    return compression_gunzip(compressed, out);
 }
 
 TEST(a_miss_is_decoded_only_once)
@@ -299,7 +300,7 @@ TEST(a_miss_is_decoded_only_once)
 TEST(a_failed_allocation_is_never_reported_as_a_miss)
 {
     AUTO(value_set_deinit) struct value_set set = {0};
-    const struct value_search search = {.values = &set, .gunzip = gzip_decompress};
+    const struct value_search search = {.values = &set, .gunzip = compression_gunzip};
     bool has_failed = true;
 
     value_set_init(&set, 1 << 20);

@@ -37,11 +37,13 @@ TEST(each_form_of_address_gives_the_same_link)
         link_of("git@bitbucket.org:a/b"), "https://bitbucket.org/a/b/commits/" COMMIT);
     assert_string_equal(
         link_of("https://git.example:8443/a"), "https://git.example:8443/a/commit/" COMMIT);
+    assert_string_equal(link_of("http://ann:secret@git.example:3000/a.git"),
+        "http://git.example:3000/a/commit/" COMMIT);
 }
 
 TEST(other_addresses_give_no_link)
 {
-    static const char *const urls[] = {"", "http://git.example/a", "file:///srv/a", "/srv/a",
+    static const char *const urls[] = {"", "git://git.example/a", "file:///srv/a", "/srv/a",
         "javascript:alert(1)", "https://git.example", "https://git.example:x/a",
         "https://git.example/a\"b", "https://git.example/a\033b", "https://git example/a",
         "https://git.example/a/../b", "https://git.example//a",

@@ -59,6 +59,42 @@ TEST(images_and_settings_come_first)
     assert_string_equal(finish(), "no changes listed");
 }
 
+static void add_chart(const char *before, const char *after)
+{
+    add("web", "changed",
+        (const char *)text_format(yaml_doc_arena(),
+            "{path: 'metadata.labels[helm.sh/chart]', before: %s, after: %s}", before, after)
+            .base,
+        false);
+}
+
+TEST(chart_labels_give_the_versions)
+{
+    add_chart("argo-cd-9.5.22", "argo-cd-10.0.1-rc-1");
+    add_chart("argo-cd-9.5.22", "argo-cd-10.0.1-rc-1");
+    assert_string_equal(finish(), "chart 9.5.22 → 10.0.1-rc-1");
+    add_chart("db-v1.0", "db-v1.1");
+    add_chart("k8s-2-1.0", "k8s-2-2.0");
+    assert_string_equal(finish(), "chart db v1.0 → v1.1, k8s-2 1.0 → 2.0");
+    add_chart("old-1.0", "new-2.0");
+    assert_string_equal(finish(), "1 version label");
+}
+
+TEST(any_other_field_makes_a_change_matter)
+{
+    const char *label = "{path: 'metadata.labels[helm.sh/chart]', before: a, after: b}";
+
+    assert_true(
+        release_summary_is_version_only(yaml_doc("{change: changed, fields: [%s]}", label)));
+    assert_false(release_summary_is_version_only(
+        yaml_doc("{change: changed, fields: [%s, {path: rules, after: b}]}", label)));
+    assert_false(
+        release_summary_is_version_only(yaml_doc("{change: created, fields: [%s]}", label)));
+    assert_false(release_summary_is_version_only(
+        yaml_doc("{change: changed, erased: true, fields: [%s]}", label)));
+    assert_false(release_summary_is_version_only(yaml_doc("{change: changed}")));
+}
+
 TEST(only_a_digest_is_a_checksum)
 {
     add("web", "changed",

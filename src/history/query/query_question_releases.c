@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of a question that name releases: as points in time, as a range, and as a list. */
+#include "history/query/query_question_impl.h"
+
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/try.h"
+#include "history/query/query_diff.h"
+#include "history/query/query_history.h"
+#include "history/query/query_releases.h"
+#include "history/releases/release_summary.h"
+#include "schema/history/history_field.h"
+
+enum { KEYS_SIZE_MAX = 64 << 20 };
+
+/* -- References -------------------------------------------------------------------------------- */
+
+enum err query_question_parse_release(
+    struct bytes text, struct bytes namespace, struct release_reference *out, struct error *error)
+{
+    if (!release_parse(text, namespace, out)) {
+        return error_set(error, ERR_INVALID, "\"%.*s\": expected " RELEASE_EXAMPLES, TEXT_OF(text));
+    }
+    return out->tool == GITOPS_HELM && out->namespace.size == 0
+               ? error_set(error, ERR_INVALID,
+                     "a namespace is required for %.*s, as in helm/NAMESPACE/NAME", TEXT_OF(text))
+               : ERR_OK;
+}
+
+static enum err parse(
+    const struct question_run *run, struct bytes text, struct release_reference *out)
+{
+    const struct bytes namespace = run->subject.namespace;
+
+    return query_question_parse_release(
+        text, namespace.size > 0 ? namespace : run->question->request.namespace, out, run->error);
+}
+
+enum err query_question_resolve_release(const struct question_run *run,
+    struct release_finder *finder, const struct release_reference *reference,
+    const struct release **out_release)
+{
+    struct error absent = {0};
+    const enum err err = release_finder_resolve(finder, reference, out_release, &absent);
+
+    return err == ERR_NOT_FOUND
+               ? query_question_fail_absent(run, bytes_of_string(absent.text), run->error)
+               : err;
+}
+
+enum err query_question_find_release_end(
+    const struct question_run *run, struct bytes text, struct when *out_when)
+{
+    AUTO(release_finder_deinit) struct release_finder finder = {.query = run->query};
+    struct release_reference reference = {0};
+    const struct release *release = NULL;
+    enum err err;
+
+    TRY(parse(run, text, &reference));
+    err = query_question_resolve_release(run, &finder, &reference, &release);
+    if (err == ERR_NOT_FOUND) {
+        error_prefix(run->error, "%.*s", TEXT_OF(text));
+    }
+    TRY(err);
+    if (release->last == 0) {
+        return error_set(run->error, ERR_INVALID,
+            "%.*s has not ended, so it is no point in time yet", TEXT_OF(text));
+    }
+    *out_when = (struct when){.revision = release->last};
+    return ERR_OK;
+}
+
+/* -- Comparing two releases -------------------------------------------------------------------- */
+
+struct members {
+    const struct question_run *run;
+    struct release_finder finder;
+    struct buffer keys; /* An array of struct bytes, which belong to the finder. */
+};
+
+static void members_deinit(struct members *members)
+{
+    release_finder_deinit(&members->finder);
+    buffer_deinit(&members->keys);
+}
+
+static enum err on_compared(void *data, const struct release *release)
+{
+    struct members *members = data;
+    struct release_changes changes = {0};
+
+    if (release->first <= members->run->after) {
+        return ERR_CANCELED;
+    }
+    TRY(release_finder_changes(&members->finder, release, &changes));
+    if (changes.has_erased) {
+        coverage_add(members->run->query->coverage, COVERAGE_ERASED,
+            bytes_of_string("data was erased of an object that may belong to one of the releases"));
+    }
+    for (uint32_t i = 0; i < changes.count; i++) {
+        if (changes.items[i].role == RELEASE_MEMBER) {
+            TRY(buffer_append(&members->keys, &changes.items[i].key, sizeof(struct bytes)));
+        }
+    }
+    return ERR_OK;
+}
+
+static int compare_keys(const void *left, const void *right)
+{
+    return bytes_compare(*(const struct bytes *)left, *(const struct bytes *)right);
+}
+
+static enum err set_keys(const struct members *members, struct past_scope *scope)
+{
+    struct bytes *found = (struct bytes *)(void *)members->keys.base;
+    const size_t count = members->keys.size / sizeof *found;
+    struct tree tree = {.arena = members->run->arena};
+    struct bytes *keys = arena_alloc_array(tree.arena, count, sizeof *keys);
+
+    if (keys == NULL) {
+        return ERR_TOO_BIG;
+    }
+    qsort(found, count, sizeof *found, compare_keys);
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || !bytes_are_equal(found[i], found[i - 1])) {
+            const struct doc copy = tree_copy_text(&tree, found[i]);
+
+            TRY(tree.err);
+            keys[scope->keys_count++] = doc_bytes(&copy);
+        }
+    }
+    scope->keys = keys;
+    return ERR_OK;
+}
+
+bool query_question_compares_releases(const struct question_run *run)
+{
+    const struct history_request *request = &run->question->request;
+    const struct bytes namespace = run->subject.namespace;
+    struct release_reference from, to;
+
+    return run->question->verb == QUERY_DIFF && request->name.size == 0 &&
+           release_parse(request->from, namespace, &from) && from.tool != GITOPS_NONE &&
+           (request->to.size == 0 ||
+               (release_parse(request->to, namespace, &to) && from.tool == to.tool &&
+                   bytes_are_equal(from.name, to.name) &&
+                   (from.namespace.size == 0 || to.namespace.size == 0 ||
+                       bytes_are_equal(from.namespace, to.namespace))));
+}
+
+enum err query_question_narrow_diff(const struct question_run *run, struct query_diff *diff)
+{
+    AUTO(members_deinit)
+    struct members members = {
+        .run = run, .finder.query = run->query, .keys.size_max = KEYS_SIZE_MAX};
+    struct release_reference reference = {0};
+    enum err err;
+
+    if (!query_question_compares_releases(run)) {
+        return ERR_OK;
+    }
+    TRY(parse(run, run->question->request.from, &reference));
+    reference.revision = run->to;
+    err = release_finder_list(&members.finder, &reference, &members, on_compared);
+    TRY(err == ERR_CANCELED ? ERR_OK : err);
+    diff->scope.namespace = bytes_of(NULL, 0);
+    if (members.keys.size == 0) {
+        diff->to = diff->after;
+        return ERR_OK;
+    }
+    return set_keys(&members, &diff->scope);
+}
+
+/* -- The releases of one name ------------------------------------------------------------------ */
+
+struct revisions {
+    const struct question_run *run;
+    struct tree tree;
+    struct doc items;
+    uint32_t count_max;
+    bool has_more;
+};
+
+static enum err on_listed(void *data, const struct release *release)
+{
+    struct revisions *list = data;
+    const struct question_run *run = list->run;
+    struct tree *tree = &list->tree;
+    struct doc item, who;
+
+    if (release->first <= run->after) {
+        return ERR_CANCELED;
+    }
+    if (release->is_repeat && !run->question->request.all) {
+        return ERR_OK;
+    }
+    if (list->items.count == list->count_max) {
+        list->has_more = true;
+        return ERR_CANCELED;
+    }
+    if (release->is_truncated) {
+        coverage_add_earlier(run->query->coverage, QUERY_RELEASES_START);
+    }
+    TRY(query_history_describe_release(
+        run->query, &(struct query_history){0}, release, run->arena, &item));
+    who = tree_shallow(tree, GET(&item, HistoryItem.who));
+    (void)doc_object_remove(&who, KEY_BYTES(Author.entry));
+    (void)doc_object_remove(&who, KEY_BYTES(Author.time));
+    SET_FIELD(tree, &who, Author.revision, doc_uint(release->first));
+    if (release->first_ms != 0) {
+        SET_FIELD(tree, &who, Author.time, coverage_time(tree, release->first_ms));
+    }
+    SET_FIELD(tree, &item, HistoryItem.who, who);
+    tree_append(tree, &list->items, item);
+    return tree->err;
+}
+
+enum err query_question_list_releases(
+    const struct question_run *run, uint32_t count_max, struct doc *out_result)
+{
+    struct release_finder *finder = &run->query->releases->finder;
+    struct revisions list = {
+        .run = run, .tree.arena = run->arena, .items = doc_array(), .count_max = count_max};
+    struct release_reference reference = {0};
+    const struct release *newest = NULL;
+    struct doc answer = doc_object();
+    enum err err;
+
+    TRY(parse(run, run->question->request.releases_of, &reference));
+    if (reference.tool == GITOPS_NONE) {
+        return error_set(run->error, ERR_INVALID, "an apply has no revisions: use reckon show");
+    }
+    TRY(query_question_resolve_release(run, finder, &reference, &newest));
+    if (reference.version.size > 0) {
+        reference.revision = newest->first;
+    }
+    if (run->to != 0 && (reference.revision == 0 || run->to < reference.revision)) {
+        reference.revision = run->to;
+    }
+    err = release_finder_list(finder, &reference, &list, on_listed);
+    TRY(err == ERR_CANCELED ? ERR_OK : err);
+    SET_FIELD(&list.tree, &answer, HistoryResult.items, list.items);
+    SET_FIELD(&list.tree, &answer, HistoryResult.filtered, doc_bool(true));
+    if (list.has_more) {
+        SET_FIELD(&list.tree, &answer, HistoryResult.more, doc_bool(true));
+    }
+    *out_result = answer;
+    return list.tree.err;
+}
+
+/* -- One release ------------------------------------------------------------------------------- */
+
+struct neighbors {
+    const struct release *own, *earlier, *later;
+};
+
+static enum err on_neighbor(void *data, const struct release *release)
+{
+    struct neighbors *neighbors = data;
+
+    if (release->is_repeat || release->first == neighbors->own->first) {
+        return ERR_OK;
+    }
+    if (release->first > neighbors->own->first) {
+        neighbors->later = release;
+        return ERR_OK;
+    }
+    neighbors->earlier = release;
+    return ERR_CANCELED;
+}
+
+static enum err add_neighbors(
+    const struct history_query *query, struct tree *tree, struct doc *answer)
+{
+    const struct release *own = query->releases->only;
+    struct neighbors neighbors = {.own = own};
+    const enum err err = release_finder_list(&query->releases->finder,
+        &(struct release_reference){
+            .tool = own->tool, .namespace = own->namespace, .name = own->name},
+        &neighbors, on_neighbor);
+
+    TRY(err == ERR_CANCELED ? ERR_OK : err);
+    if (neighbors.earlier != NULL) {
+        SET_FIELD(tree, answer, HistoryResult.earlier,
+            query_releases_identify(query, tree, neighbors.earlier));
+    }
+    if (neighbors.later != NULL) {
+        SET_FIELD(tree, answer, HistoryResult.later,
+            query_releases_identify(query, tree, neighbors.later));
+    }
+    return tree->err;
+}
+
+enum err query_question_add_release(const struct question_run *run, struct doc *answer)
+{
+    struct tree tree = {.arena = run->arena};
+    struct doc item, *items = tree_member_bytes(answer, KEY_BYTES(HistoryResult.items));
+
+    TRY(query_history_describe_release(run->query,
+        &(struct query_history){.scope = run->subject.scope}, run->query->releases->only,
+        run->arena, &item));
+    for (uint32_t i = 0; run->question->verb == QUERY_HISTORY && i < items->count; i++) {
+        if (release_summary_is_version_only(&items->elements[i])) {
+            SET_FIELD(&tree, &items->elements[i], HistoryItem.versionOnly, doc_bool(true));
+        }
+    }
+    SET_FIELD(&tree, answer, RangeResult.release, *GET(&item, HistoryItem.release));
+    return run->question->request.neighbors ? add_neighbors(run->query, &tree, answer) : tree.err;
+}

@@ -1,0 +1,224 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""Lists and compares the releases of real Helm, on the command line and in the web UI.
+
+    log_test.py RECKON
+
+The oracles are `helm history` and `helm get manifest`.
+"""
+
+import datetime
+import itertools
+import json
+import sys
+
+import yaml
+
+from tests.e2e import browser
+from tests.e2e.browse_test import EVIL, Page, check_complaints
+from tests.e2e.ui.changes_view_test import expect_equal, texts, visit
+from tests.programs import harness
+from tests.programs.harness import expect
+from tests.releases.deployers import TEMPLATE
+from tests.releases.history_test import query
+from tests.rollback import cluster as clusters
+from tests.rollback.cluster import Key
+from tests.support.polling import wait_for
+
+RBAC = "rbac.authorization.k8s.io"
+QUOTED = "hunter2 hunter2"  # An invalid label, which the API server's error quotes.
+
+
+def config_map(name, **data):
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": data}
+
+
+def reader(resource):
+    return {"apiVersion": RBAC + "/v1", "kind": "ClusterRole", "metadata": {"name": "shop"},
+            "rules": [{"apiGroups": [""], "resources": [resource], "verbs": ["get"]}]}
+
+
+def upgrade_command(cluster, version, objects, flags=""):
+    for one in objects:
+        one["metadata"].setdefault("labels", {})["helm.sh/chart"] = "shop-" + version
+    (cluster.folder / "chart/templates").mkdir(parents=True, exist_ok=True)
+    (cluster.folder / "chart/templates/all.yaml").write_text(TEMPLATE)
+    (cluster.folder / "chart/Chart.yaml").write_text(
+        "{apiVersion: v2, name: shop, version: %s, appVersion: v%s}" % (version, version))
+    (cluster.folder / "values.json").write_text(json.dumps({"objects": objects}))
+    return "helm upgrade shop chart --install -n prod -f values.json " + flags
+
+
+def deploy(cluster):
+    def objects(mode, resource, *others):
+        return [config_map("api", mode=mode), config_map("a"), config_map("b"), reader(resource),
+                *map(config_map, others)]
+
+    cluster.create(Key("Namespace", "", "prod"))
+    cluster.check(upgrade_command(cluster, "1.0.0", objects("first", "pods", "old")))
+    cluster.check(upgrade_command(cluster, "1.1.0", objects("second", "secrets", "old"),
+                                  "--description '%s'" % EVIL))
+    cluster.create(Key("ConfigMap", "prod", "unrelated"))
+    cluster.check(upgrade_command(cluster, "2.0.0-rc.1", objects("first", "secrets", "new")))
+    cluster.check("helm rollback shop 2 -n prod")
+    invalid = objects("second", "secrets", "old")
+    invalid[0]["metadata"]["labels"] = {"password": QUOTED}
+    expect(cluster.run(upgrade_command(cluster, "2.0.1", invalid))[0] != 0, "the upgrade fails")
+
+
+def ask(cluster, words):
+    return json.loads(cluster.check("reckon %s -o json 2>/dev/null" % words))
+
+
+def the_list_equals_helms(cluster):
+    theirs = json.loads(cluster.check("helm history shop -n prod -o json"))[::-1]
+    answer = ask(cluster, "history helm/prod/shop --show-secrets")
+    ours = [one["release"] for one in answer["items"]]
+    for found, row in zip(ours, theirs, strict=True):
+        expect_equal(
+            (int(found["version"]), "%(chart)s-%(chartVersion)s" % found, found["appVersion"],
+             found["result"] == "failed"),
+            (row["revision"], row["chart"], row["app_version"], row["status"] == "failed"))
+        description = found["description"]
+        expect_equal(description.rstrip("…"),
+                     row["description"][:len(description) - 1 if "…" in description else None])
+    expect(QUOTED in ours[0]["description"], ours[0])
+    table = cluster.check("reckon history helm/shop -n prod")
+    expect(QUOTED not in table and "chart 1.0.0 → 1.1.0" in table and "Rollback to 2" in table,
+           table)
+
+
+def manifest(cluster, number):
+    text = cluster.check("helm get manifest shop -n prod --revision %d" % number)
+    return {(one["kind"].lower(), one["metadata"]["name"]): one
+            for one in yaml.safe_load_all(text) if one}
+
+
+def a_diff_equals_that_of_the_manifests(cluster):
+    manifests = {number: manifest(cluster, number) for number in range(1, 5)}
+    for (first, old), (last, new) in itertools.combinations(manifests.items(), 2):
+        items = ask(cluster, "diff helm/shop@%d..helm/shop@%d -n prod" % (first, last))["items"]
+        # An object that was deleted and created again is listed too.
+        found = {(one["object"]["type"].split(".")[0], one["object"]["name"]): one for one in items
+                 if one["change"] in ("created", "deleted") or one.get("fields")}
+        expect_equal(set(found), {key for key in {*old, *new} if old.get(key) != new.get(key)})
+        modes = [one["configmap", "api"]["data"]["mode"] for one in (old, new)]
+        expect_equal([[one["before"], one["after"]]
+                      for one in found.get(("configmap", "api"), {}).get("fields", [])
+                      if one["path"] == "data.mode"], [modes] if modes[0] != modes[1] else [])
+
+
+def a_namespace_counts_the_cluster_role(cluster):
+    row, = (one["release"] for one in query(cluster.client, group="releases", namespace="prod")
+            if one.get("release", {}).get("version") == "2")
+    expect("shop" in [one["object"]["name"] for one in row["summary"]["settings"]], row)
+
+
+def users_read_only_what_they_may(cluster):
+    for user, resource in ("tenant", "secrets"), ("auditor", "secrets/metadata"):
+        cluster.create(Key("Role", "prod", user), rules=[
+            {"apiGroups": [""], "resources": ["configmaps", resource], "verbs": ["get", "list"]}])
+        subjects = [{"kind": "User", "name": user}]
+        cluster.create(Key("RoleBinding", "prod", user), subjects=subjects,
+                       roleRef={"kind": "Role", "name": user})
+        cluster.create(Key("ClusterRoleBinding", "", user), subjects=subjects,
+                       roleRef={"kind": "ClusterRole", "name": "reckon:past"})
+        cluster.check("reckon kubeconfig --data %s --user %s > %s" % (cluster.data, user, user))
+        for words in "history helm/shop", "show helm/shop@2", "diff helm/shop@1..helm/shop@2":
+            answer = ask(cluster, "%s -n prod --kubeconfig %s" % (words, user))
+            text = json.dumps(answer)
+            expect("second" in text and "clusterrole" not in text.lower().replace(
+                json.dumps(answer["coverage"]).lower(), ""), text)
+            expect(("onerror" in text) == (user == "tenant" and "diff" not in words), text)
+            expect("outside this namespace" in text, answer["coverage"])
+
+
+def a_mirror_without_secrets_has_the_labels(cluster):
+    cluster.start_mirror(flags=())
+    cluster.check(upgrade_command(cluster, "3.0.0", [config_map("api", mode="third")]))
+    cluster.await_mirror([Key("ConfigMap", "prod", "api")])
+    found = wait_for("the release has ended", lambda: [
+        one["release"] for one in query(cluster.mirror, releasesOf="helm/prod/shop@6")[:1]
+        if one["release"]["result"] == "succeeded"])[0]
+    expect("description" not in found and found["summary"]["chart"] == "1.1.0 → 3.0.0", found)
+
+
+def a_rollback_takes_a_release(cluster):
+    cluster.check("reckon rollback configmap/api -n prod --to helm/shop@2")
+    expect_equal(cluster.find(Key("ConfigMap", "prod", "api"))["data"],
+                 manifest(cluster, 2)["configmap", "api"]["data"])
+    code, text = cluster.run("reckon rollback configmap/api -n prod --to helm/shop@99")
+    expect(code == 1, text)
+
+
+def a_timeout_does_not_move_the_row(cluster):
+    """No node runs the pod. The edit waits for the upgrade, and is made long before the timeout."""
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "api"},
+           "spec": {"containers": [{"name": "main", "image": "app:1"}]}}
+    cluster.run("{ until kubectl get pod api -n prod; do sleep 0.1; done; "
+                "kubectl create configmap reaction -n prod; } & %s; wait"
+                % upgrade_command(cluster, "4.0.0", [pod], "--wait --timeout 3s"))
+    reaction, row = query(cluster.client, group="releases", namespace="prod")[:2]
+    expect_equal((reaction["object"]["name"], row["release"]["result"]), ("reaction", "failed"))
+    times = [datetime.datetime.fromisoformat(one["who"]["time"]) for one in (row, reaction)]
+    expect(times == sorted(times), times)
+
+
+def the_page_reads_like_a_commit(view):
+    visit(view, "changes", namespace="prod")
+    view.wait_for("chart 1.0.0 → 1.1.0")
+    view.press("ArrowDown", "ArrowDown", "Enter")
+    view.wait("return location.hash.includes('open=')")
+    has_diff = "return document.querySelector('.side:not([hidden])')?.textContent.includes('@@')"
+    view.wait(has_diff)
+    opened = texts(view, ".side")
+    view.ask("POST", "/refresh", {})
+    view.wait(has_diff)
+    expect_equal(texts(view, ".side:not([hidden])"), opened)
+
+    view.click(".row a", "shop@3")
+    expect_equal(texts(view, ".release nav a"), ["← helm/shop@2", "helm/shop@4 →"])
+    view.press("ArrowLeft")
+    view.wait("return document.title.startsWith('helm/shop@2')")
+    expect_equal(texts(view, ".release .description"), [EVIL])
+    expect_equal(texts(view, ".routine > summary"),
+                 ["3 objects with only version labels or checksums"])
+    expect_equal(len(texts(view, ".release details[open]")), 2)
+    view.click(".release .facts button", "clusterrole")
+    view.wait("return document.activeElement.matches('summary') "
+              "&& document.activeElement.textContent.includes('clusterrole')")
+
+    visit(view, "release", id="helm/prod/shop@4")
+    view.click(".release button", "Revert")
+    view.wait("""
+        const one = [...document.querySelectorAll("dialog .warnings li")]
+            .find((line) => /helm/i.test(line.textContent));
+        const box = one?.getBoundingClientRect();
+        return box && one.contains(document.elementFromPoint(box.x + 5, box.bottom - 5))""")
+    view.press("Escape")
+    visit(view, "health")
+    view.wait_for("History since")
+    check_complaints(view)
+
+
+def main():
+    harness.enter("helm")
+    with clusters.start(sys.argv[1]) as cluster:
+        deploy(cluster)
+        the_list_equals_helms(cluster)
+        a_diff_equals_that_of_the_manifests(cluster)
+        a_namespace_counts_the_cluster_role(cluster)
+        users_read_only_what_they_may(cluster)
+        if browser.missing():
+            print("the page is not tested: there is no " + browser.missing()[0])
+        else:
+            with Page(cluster, cluster.kubeconfig) as page, browser.Browser() as view:
+                view.open(page.url + "#/cluster")
+                the_page_reads_like_a_commit(view)
+        a_mirror_without_secrets_has_the_labels(cluster)
+        a_rollback_takes_a_release(cluster)
+        a_timeout_does_not_move_the_row(cluster)
+
+
+if __name__ == "__main__":
+    main()
