@@ -24,7 +24,7 @@ static bool has_timers(const struct reactor *reactor)
     return reactor == &node_health_reactor || reactor == &node_eviction_reactor ||
            reactor == &pod_garbage_reactor || reactor == &job_reactor ||
            reactor == &volume_attachment_reactor || reactor == &volume_claims_reactor ||
-           reactor == &volume_trash_reactor;
+           reactor == &volume_trash_reactor || reactor == &autoscaler_reactor;
 }
 
 void crew_timers_keep(struct crew *crew, bool keeps_timers)

@@ -19,6 +19,7 @@
 #include "log/entry.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
+#include "server/autoscaler/metric_reader.h"
 #include "server/ca_rotation.h"
 #include "server/config/default_objects.h"
 #include "server/config/manifest_dir.h"
@@ -27,7 +28,6 @@
 #include "server/kubelet/address_claim.h"
 #include "server/kubelet/kubelet_host.h"
 #include "server/log_core.h"
-#include "server/metric_reader.h"
 #include "server/mirror/mirror_host.h"
 #include "server/oidc/oidc_host.h"
 #include "server/recovery/incarnation.h"
@@ -474,12 +474,14 @@ static struct api_client_options own_client(struct api_host *host, const char *a
 
 static enum err make_metric_reader(struct api_host *host)
 {
-    const struct metric_reader_options options = {.env = host->options.env,
+    const struct metric_reader_options options = {
+        .client = own_client(host, "reckon-autoscaler/" RECKON_VERSION),
+        .adapters = {.env = host->options.env,
+            .node_tls = host->node_tls,
+            .proxy_tls = host->proxy_tls,
+            .server_id = host->options.server_id},
         .on_view_wanted = view_of_leader,
-        .data = host,
-        .tls = host->node_tls,
-        .server_name = own_client(host, NULL).server_name,
-        .address = host->address};
+        .data = host};
 
     return metric_reader_create(&options, &host->metrics);
 }

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
+#include "cli/doctor/autoscaler_check.h"
 #include "cli/doctor/child_check.h"
 #include "cli/doctor/confinement_check.h"
 #include "cli/doctor/controller_check.h"
@@ -444,6 +445,7 @@ static enum err check_cluster(struct console *console, struct report *report, st
     TRY(check_level(console, report, error));
     TRY(rbac_check_cluster(console, print_finding, report, error));
     controller_check_run(console, &record, print_finding, report);
+    TRY(autoscaler_check_run(console, print_finding, report, error));
     write_conflicts_check(console, print_finding, report);
     TRY(check_nodes(console, report, error));
     return restore_review_check(console, print_finding, report, error);

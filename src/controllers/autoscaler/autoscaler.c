@@ -3,292 +3,71 @@
  * The HorizontalPodAutoscaler (HPA) controller: scales the target to the number of replicas that
  * its load requires.
  *
- * Pod resource metrics are not stored in the log. measure() records the metrics of the pods that
- * count, and the log entry of the decision carries them (state/origin.h). The state needed between
- * two reconcile runs, the recommendations and scale events of the last few minutes, is stored in a
- * condition of the HPA's status.
+ * Metrics are not stored in the log. measure() records the pods' usage and the samples of other
+ * metrics, and the log entry of the decision carries them (state/origin.h). The state needed
+ * between two reconcile runs, the recommendations and scale events of the last few minutes, is
+ * stored in a condition of the HPA's status.
  */
 #include "controllers/autoscaler/autoscaler.h"
 
-#include <stdio.h>
-
-#include "base/auto.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "controllers/autoscaler/autoscaler_metric.h"
-#include "controllers/autoscaler/autoscaler_rule.h"
-#include "controllers/common/reaction_write.h"
+#include "controllers/autoscaler/autoscaler_sample.h"
 #include "controllers/lookup.h"
 #include "controllers/pod_facts.h"
-#include "controllers/reaction.h"
-#include "controllers/status/status_condition.h"
 #include "schema/builtin.h"
-#include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "schema/groups/autoscaling/scale.h"
-#include "schema/groups/metrics/measurement.h"
-#include "schema/pod/pod_resources.h"
 #include "schema/quantity.h"
-#include "state/object_doc.h"
-#include "state/object_figures.h"
 #include "state/object_peek.h"
-
-#define MEMORY "reckon.dev/ScalingHistory"
-#define OLD_MEMORY "reckon.dev/autoscaler" /* The annotation of releases up to 0.3.0. */
 
 enum {
     SYNC_PERIOD_MS = 5000,
-    NEW_POD_S = 300,      /* Kubernetes' CPU initialization period. */
-    WINDOW_MIN_MS = 5000, /* A shorter CPU sample reflects container startup. */
-    FIRST_READY_S = 30,   /* Kubernetes' initial readiness delay. */
+    /* A sample that is taken sooner after a scaling still averages over the former pods. */
+    SETTLE_MS = 10000,
     TOLERANCE = 100000000 /* The default tolerance of 0.1, in billionths. */
 };
 
-/* -- Change handlers --------------------------------------------------------------------------- */
+/* -- Inputs ------------------------------------------------------------------------------------ */
 
+/* The timer tells for how long the current spec has waited for its samples. */
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
     (void)view;
-    if (kind->builtin == KIND_HORIZONTAL_POD_AUTOSCALER && change->after != NULL) {
-        reactor_touch(touch, change_key(change));
+    if (kind->builtin != KIND_HORIZONTAL_POD_AUTOSCALER || change->after == NULL) {
+        return;
+    }
+    reactor_touch(touch, change_key(change));
+    if (change->before == NULL || !bytes_are_equal(object_peek_value(change->before, "spec", NULL),
+                                      object_peek_value(change->after, "spec", NULL))) {
+        reactor_hear(touch, change_key(change));
     }
 }
 
-/* -- Recorded measurements --------------------------------------------------------------------- */
-
-/* Append the measurement of one pod, if it has one. */
-static enum err write_pod(
-    const struct view *view, const struct object *object, struct buffer *out_measured)
+/* A cheap filter on the encoded spec, which saves decoding the HPA and its target twice. */
+static bool may_have_resource_metric(const struct reactor_input *input)
 {
-    AUTO(buffer_deinit) struct buffer figures = {.size_max = MEASUREMENT_SIZE_MAX};
-    const struct measurement_usage nothing = {0};
-    struct measurement_container container;
-    struct measurement measurement;
-    struct measurement_pod pod;
-    struct pack_writer writer;
-    enum err err =
-        object_metrics_read(view, object_peek_text(object, "spec", "nodeName"), &figures);
+    struct object_key key;
+    const struct object *object =
+        object_key_decode(input->key, &key) == ERR_OK ? view_get(input->view, &key) : NULL;
+    struct bytes metrics =
+        object == NULL ? bytes_of(NULL, 0) : object_peek_value(object, "spec", "metrics");
 
-    if (err == ERR_OK) {
-        err = measurement_read(buffer_bytes(&figures), &measurement);
-    }
-    if (err != ERR_OK || !measurement_find(buffer_bytes(&figures), object_uid(object), &pod)) {
-        return err == ERR_NO_MEMORY ? err : ERR_OK;
-    }
-    pack_writer_init(&writer, out_measured);
-    measurement_write(&writer, measurement.taken_ms, &nothing, 1);
-    measurement_write_pod(&writer, object_uid(object), pod.left);
-    while (measurement_next_container(&pod, &container)) {
-        measurement_write_container(&writer, &container);
-    }
-    return pack_writer_result(&writer);
+    return metrics.size > 0 &&
+           memmem(metrics.base, metrics.size, "Resource", strlen("Resource")) != NULL;
 }
 
 static enum err measure(const struct reactor_input *input, struct buffer *out_measured)
 {
     struct scaling scaling;
 
-    TRY(autoscaler_begin(&scaling, input));
-    for (uint32_t i = 0; i < scaling.pods_count; i++) {
-        TRY(write_pod(input->view, scaling.pods[i], out_measured));
+    if (may_have_resource_metric(input)) {
+        TRY(autoscaler_begin(&scaling, input));
+        TRY(autoscaler_measure_pods(&scaling, out_measured));
     }
-    return autoscaler_metric_append_values(input->view, input->key, input->now_ms, out_measured);
-}
-
-/* Find the pod in the recorded measurements. Returns false if it is missing. */
-static bool find_measured(const struct scaling *scaling, const struct object *pod,
-    struct measurement *out_measurement, struct measurement_pod *out_pod)
-{
-    struct pack_reader reader;
-
-    pack_reader_init(&reader, scaling->input->measured);
-    while (pack_reader_next(&reader) == PACK_ARRAY) {
-        struct bytes one = pack_read_value(&reader);
-
-        if (measurement_find(one, object_uid(pod), out_pod)) {
-            return measurement_read(one, out_measurement) == ERR_OK;
-        }
-    }
-    return false;
-}
-
-/* -- Metrics ----------------------------------------------------------------------------------- */
-
-/* A Resource or ContainerResource metric. */
-struct resource {
-    struct bytes name, container; /* An empty `container` means all containers. */
-    bool is_cpu;
-    struct autoscaler_target target;
-};
-
-/* Sum the pod's usage, in thousandths. Returns false if a selected container has no sample. */
-static bool read_usage(const struct resource *resource, struct measurement_pod *pod,
-    int64_t *out_used, uint64_t *out_window_ms)
-{
-    struct measurement_container container;
-    bool is_found = false;
-
-    *out_used = 0;
-    *out_window_ms = 0;
-    while (measurement_next_container(pod, &container)) {
-        if (resource->container.size > 0 && !bytes_are_equal(resource->container, container.name)) {
-            continue;
-        }
-        if (container.use.window_ms == 0) {
-            return false;
-        }
-        is_found = true;
-        *out_used += resource->is_cpu ? (int64_t)(container.use.cpu / 1000000)
-                                      : (int64_t)container.use.memory * 1000;
-        *out_window_ms = container.use.window_ms;
-    }
-    return is_found;
-}
-
-static bool is_pending(const struct object *pod)
-{
-    struct pod_facts facts;
-
-    pod_facts_read(pod, &facts);
-    return facts.phase_rank == 0;
-}
-
-/* Whether to ignore the pod's usage, because it may reflect startup or predate readiness. */
-static bool is_unready(const struct scaling *scaling, const struct resource *resource,
-    const struct object *pod, uint64_t taken_ms, uint64_t window_ms)
-{
-    int64_t now_s = (int64_t)(scaling->input->now_ms / 1000);
-    int64_t started_s = lookup_seconds(object_peek_text(pod, "status", "startTime"));
-    struct pod_facts facts;
-
-    pod_facts_read(pod, &facts);
-    if (!resource->is_cpu) {
-        return false;
-    }
-    if (started_s == 0 || facts.ready_since == 0 || window_ms < WINDOW_MIN_MS) {
-        return true;
-    }
-    /* ready_since is truncated to seconds, so assume the end of that second. */
-    return started_s + NEW_POD_S > now_s
-               ? !facts.is_ready ||
-                     (int64_t)taken_ms < (facts.ready_since + 1) * 1000 + (int64_t)window_ms
-               : !facts.is_ready && started_s + FIRST_READY_S > facts.ready_since;
-}
-
-/* Sum the requests of the selected containers and sidecars, in thousandths. Pod-level requests take
- * precedence unless the metric names a container. Returns the name of the first selected container
- * that has no request, or empty if all have one. */
-static struct bytes read_request(
-    const struct resource *resource, const struct doc *spec, int64_t *out_requested)
-{
-    static const field_id lists[] = {FIELD(PodSpec.containers), FIELD(PodSpec.initContainers)};
-    struct bytes not_found = resource->container;
-    char name[64];
-
-    (void)snprintf(name, sizeof name, "%.*s", TEXT_OF(resource->name));
-    if (resource->container.size == 0 && tree_count(GET(spec, PodSpec.resources.requests)) > 0) {
-        struct pod_resources total = pod_resources_of_pod(spec, "requests", name);
-
-        if (total.is_any) {
-            *out_requested = quantity_millis(&total.amount);
-            return not_found;
-        }
-    }
-    *out_requested = 0;
-    for (size_t k = 0; k < sizeof lists / sizeof lists[0]; k++) {
-        FOR_EACH (container, field_get(spec, lists[k])) {
-            struct bytes own_name = GET_TEXT(container, Container.name);
-            struct bytes text = tree_text(GET(container, Container.resources.requests), name);
-            struct quantity amount;
-
-            if ((k > 0 && !TEXT_IS(container, Container.restartPolicy, "Always")) ||
-                (resource->container.size > 0 && !bytes_are_equal(resource->container, own_name))) {
-                continue;
-            }
-            if (text.size == 0 || quantity_parse(text, &amount) != ERR_OK) {
-                return own_name;
-            }
-            if (__builtin_add_overflow(*out_requested, quantity_millis(&amount), out_requested)) {
-                *out_requested = INT64_MAX;
-            }
-            not_found = bytes_of(NULL, 0);
-        }
-    }
-    return not_found;
-}
-
-/* Record why a metric is unavailable. Always returns false. */
-static bool fail(struct scaling *scaling, const char *reason, struct doc message)
-{
-    scaling->failures++;
-    if (scaling->failure.type != DOC_STRING) {
-        scaling->failure = message;
-        scaling->failure_reason = reason;
-    }
-    return false;
-}
-
-/* Classify each pod as counted, unready or missing metrics. Returns false if a utilization target
- * needs a request that a pod lacks. */
-static bool classify_pods(
-    struct scaling *scaling, const struct resource *resource, struct autoscaler_pod *pods)
-{
-    for (uint32_t i = 0; i < scaling->pods_count; i++) {
-        const struct object *object = scaling->pods[i];
-        struct measurement measurement = {0};
-        struct measurement_pod measured;
-        uint64_t window_ms = 0;
-        struct bytes without_request;
-        bool is_known = find_measured(scaling, object, &measurement, &measured) &&
-                        read_usage(resource, &measured, &pods[i].used, &window_ms);
-        struct doc pod;
-
-        if (is_pending(object) ||
-            (is_known && is_unready(scaling, resource, object, measurement.taken_ms, window_ms))) {
-            pods[i].part = AUTOSCALER_UNREADY;
-        } else {
-            pods[i].part = is_known ? AUTOSCALER_COUNTS : AUTOSCALER_MISSING;
-        }
-        if (!resource->target.is_percent || object_doc_of(object, builtin_kind(KIND_POD), 0,
-                                                scaling->input->arena, &pod) != ERR_OK) {
-            continue;
-        }
-        without_request = read_request(resource, GET(&pod, Pod.spec), &pods[i].requested);
-        if (without_request.size > 0) {
-            return fail(scaling, "FailedGetResourceMetric",
-                tree_format(&scaling->tree,
-                    "failed to get %.*s utilization: missing request for %.*s in container %.*s of "
-                    "Pod %.*s",
-                    TEXT_OF(resource->name), TEXT_OF(resource->name), TEXT_OF(without_request),
-                    TEXT_OF(lookup_key(object).name)));
-        }
-    }
-    return true;
-}
-
-/* Add the measured value to status.currentMetrics. */
-static void add_status(struct scaling *scaling, const struct doc *metric,
-    const struct resource *resource, const struct autoscaler_outcome *outcome)
-{
-    struct tree *tree = &scaling->tree;
-    struct quantity average = {.nanos = (__int128)outcome->average * 1000000,
-        .form = resource->is_cpu ? QUANTITY_DECIMAL : QUANTITY_BINARY};
-    struct doc status = doc_object(), source = doc_object(), current = doc_object();
-    char text[QUANTITY_TEXT_MAX];
-
-    if (outcome->percent >= 0) {
-        SET_FIELD(tree, &current, MetricValueStatus.averageUtilization, doc_int(outcome->percent));
-    }
-    SET_FIELD(tree, &current, MetricValueStatus.averageValue,
-        tree_copy_text(tree, bytes_of(text, quantity_write(&average, text))));
-    SET_FIELD(tree, &source, ContainerResourceMetricStatus.name, doc_string(resource->name));
-    SET_FIELD(tree, &source, ContainerResourceMetricStatus.current, current);
-    tree_set_some(tree, &source, "container", resource->container);
-    SET_FIELD(tree, &status, MetricStatus.type, doc_string(GET_TEXT(metric, MetricSpec.type)));
-    tree_set(
-        tree, &status, resource->container.size > 0 ? "containerResource" : "resource", source);
-    tree_append(tree, &scaling->metrics, status);
+    return autoscaler_sample_append(input->view, input->key, out_measured);
 }
 
 static int64_t tolerance_of(const struct scaling *scaling, field_id field)
@@ -304,79 +83,38 @@ static int64_t tolerance_of(const struct scaling *scaling, field_id field)
     return quantity.nanos < most ? (int64_t)quantity.nanos : most;
 }
 
-static struct resource read_resource(const struct scaling *scaling, const struct doc *metric)
+/* lastScaleTime is truncated to seconds. One in the future comes from another clock, and must not
+ * stop the HPA until then. */
+static uint64_t read_scaled_ms(const struct scaling *scaling)
 {
-    const struct doc *one = GET(metric, MetricSpec.containerResource);
-    const struct doc *source = one != NULL ? one : GET(metric, MetricSpec.resource);
-    const struct doc *percent =
-        GET(source, ContainerResourceMetricSource.target.averageUtilization);
-    struct resource resource = {.name = GET_TEXT(source, ContainerResourceMetricSource.name),
-        .container = GET_TEXT(source, ContainerResourceMetricSource.container),
-        .target = {.is_percent = percent != NULL,
-            .more = tolerance_of(
-                scaling, FIELD(HorizontalPodAutoscaler.spec.behavior.scaleUp.tolerance)),
-            .less = tolerance_of(
-                scaling, FIELD(HorizontalPodAutoscaler.spec.behavior.scaleDown.tolerance))}};
-    struct quantity value = {0};
+    int64_t scaled_s =
+        lookup_seconds(GET_TEXT(&scaling->doc, HorizontalPodAutoscaler.status.lastScaleTime));
 
-    resource.is_cpu = text_is(resource.name, "cpu");
-    (void)!quantity_parse(
-        GET_TEXT(source, ContainerResourceMetricSource.target.averageValue), &value);
-    resource.target.value = percent != NULL ? percent->integer : quantity_millis(&value);
-    return resource;
+    return scaled_s > 0 && (uint64_t)scaled_s <= scaling->input->now_ms / 1000
+               ? ((uint64_t)scaled_s + 1) * 1000
+               : 0;
 }
 
-/* Compute the desired replica count of a resource metric. Returns false if it is unavailable. */
-static bool count_for_resource(
-    struct scaling *scaling, const struct doc *metric, struct autoscaler_outcome *out_outcome)
-{
-    struct resource resource = read_resource(scaling, metric);
-    struct autoscaler_pod *pods =
-        arena_alloc_array(scaling->input->arena, scaling->pods_count + 1, sizeof *pods);
-    enum err err;
+/* -- Metrics ----------------------------------------------------------------------------------- */
 
-    if (pods == NULL || resource.target.value <= 0) {
-        return fail(scaling, "FailedGetResourceMetric", doc_text("the metric cannot be read"));
-    }
-    memset(pods, 0, (scaling->pods_count + 1) * sizeof *pods);
-    if (!classify_pods(scaling, &resource, pods)) {
-        return false;
-    }
-    err = autoscaler_rule_count(
-        pods, scaling->pods_count, &resource.target, scaling->current, out_outcome);
-    if (err != ERR_OK) {
-        return fail(scaling, "FailedGetResourceMetric",
-            tree_format(&scaling->tree,
-                "failed to get %.*s %s: did not receive metrics for targeted pods (pods might be "
-                "unready)",
-                TEXT_OF(resource.name), resource.target.is_percent ? "utilization" : "usage"));
-    }
-    add_status(scaling, metric, &resource, out_outcome);
-    return true;
-}
-
-/* Compute the desired replica count of a custom or external metric. Returns false if it is
- * unavailable. */
-static bool count_for_custom(struct scaling *scaling, const struct doc *metrics, uint32_t place,
-    int64_t *out_replicas, struct doc *out_cause)
+static struct proposal propose_from_sample(
+    struct scaling *scaling, const struct doc *spec, const struct autoscaler_sample *sample)
 {
     struct arena *arena = scaling->input->arena;
     struct bytes *names = arena_alloc_array(arena, scaling->pods_count + 1, sizeof *names);
-    struct autoscaler_metric metric = {.metric = &metrics->elements[place],
-        .values = autoscaler_metric_find_values(scaling->input->measured),
-        .place = place,
+    struct autoscaler_metric metric = {.metric = spec,
+        .value = sample->value,
         .pods = arena_alloc_array(arena, scaling->pods_count + 1, sizeof *metric.pods),
         .names = names,
         .pods_count = scaling->pods_count,
-        .current = scaling->current,
-        .more =
-            tolerance_of(scaling, FIELD(HorizontalPodAutoscaler.spec.behavior.scaleUp.tolerance)),
-        .less = tolerance_of(
-            scaling, FIELD(HorizontalPodAutoscaler.spec.behavior.scaleDown.tolerance))};
-    struct doc status;
+        .current = scaling->target.replicas,
+        .more = scaling->more,
+        .less = scaling->less};
+    struct proposal proposal = {
+        .state = PROPOSAL_FAILED, .taken_ms = sample->taken_ms, .text = doc_text("out of memory")};
 
     if (names == NULL || metric.pods == NULL) {
-        return fail(scaling, autoscaler_metric_failure(metric.metric), doc_text("out of memory"));
+        return proposal;
     }
     for (uint32_t i = 0; i < scaling->pods_count; i++) {
         struct pod_facts facts;
@@ -387,163 +125,104 @@ static bool count_for_custom(struct scaling *scaling, const struct doc *metrics,
             .part = facts.phase_rank == 0 ? AUTOSCALER_UNREADY : AUTOSCALER_MISSING};
         metric.ready += facts.is_ready;
     }
-    if (autoscaler_metric_count(&metric, &scaling->tree, out_replicas, &status, out_cause) !=
-        ERR_OK) {
-        return fail(scaling, autoscaler_metric_failure(metric.metric), *out_cause);
+    if (autoscaler_metric_count(&metric, &scaling->tree, &proposal.replicas, &proposal.status,
+            &proposal.text) == ERR_OK) {
+        proposal.state = PROPOSAL_VALID;
     }
-    tree_append(&scaling->tree, &scaling->metrics, status);
-    return true;
+    return proposal;
 }
 
-/* Like count_for_resource(), but also describes the metric in `out_cause`. */
-static bool count_for_use(
-    struct scaling *scaling, const struct doc *metric, int64_t *out_replicas, struct doc *out_cause)
+static struct proposal fail_metric(
+    struct scaling *scaling, const struct doc *metric, const char *why)
 {
-    struct autoscaler_outcome outcome = {0};
-
-    if (!count_for_resource(scaling, metric, &outcome)) {
-        return false;
-    }
-    *out_replicas = outcome.replicas;
-    *out_cause = tree_format(&scaling->tree, "%.*s %sresource%s",
-        TEXT_OF(read_resource(scaling, metric).name),
-        HAS(metric, MetricSpec.containerResource) ? "container " : "",
-        outcome.percent >= 0 ? " utilization (percentage of request)" : "");
-    return true;
+    return (struct proposal){.state = PROPOSAL_FAILED,
+        .text = autoscaler_metric_error(metric, &scaling->tree, bytes_of_string(why))};
 }
 
-/* Return the highest replica count of all metrics. Returns -1 instead of scaling down if a metric
- * failed, because that metric might need more replicas. */
-static int64_t desired_replicas(struct scaling *scaling)
+_Static_assert(AUTOSCALER_METRICS_MAX == 64 && AUTOSCALER_SAMPLE_LIFE_MS == 90000,
+    "the messages name the limits");
+
+/* Evaluate the custom or external metric at `place` of spec.metrics. */
+static struct proposal propose_custom(
+    struct scaling *scaling, const struct doc *metric, uint32_t place)
+{
+    const struct autoscaler_sample_context context = {
+        .samples = autoscaler_sample_map(scaling->input->measured),
+        .target = &scaling->target,
+        .now_ms = scaling->input->now_ms,
+        .scaled_ms = scaling->scaled_ms,
+        .is_new = scaling->input->silent_ms < AUTOSCALER_SAMPLE_LIFE_MS};
+    uint8_t id[AUTOSCALER_METRIC_ID_SIZE];
+    struct autoscaler_sample sample;
+    enum autoscaler_sample_state state;
+
+    if (place >= AUTOSCALER_METRICS_MAX) {
+        return fail_metric(scaling, metric, "only the first 64 metrics of an HPA are fetched");
+    }
+    if (autoscaler_sample_identify(metric, id) != ERR_OK) {
+        return fail_metric(scaling, metric, "out of memory");
+    }
+    state = autoscaler_sample_select(&context, id, &sample);
+    if (state == AUTOSCALER_SAMPLE_OVERDUE) {
+        return fail_metric(scaling, metric, "no sample has arrived in the last 90 s");
+    }
+    return state == AUTOSCALER_SAMPLE_VALID ? propose_from_sample(scaling, metric, &sample)
+                                            : (struct proposal){.state = PROPOSAL_PENDING};
+}
+
+/* What all metrics say together. */
+struct summary {
+    int64_t replicas;   /* The highest proposal; -1: none. */
+    struct bytes cause; /* Describes its metric. */
+    uint64_t taken_ms;  /* Of the oldest sample. */
+    uint32_t pending, failures;
+    const char *failure_reason; /* Of the first metric that failed. */
+    struct bytes failure;
+};
+
+static struct summary evaluate_metrics(struct scaling *scaling)
 {
     const struct doc *metrics = GET(&scaling->doc, HorizontalPodAutoscaler.spec.metrics);
-    int64_t replicas_needed = -1;
+    struct summary summary = {.replicas = -1,
+        .taken_ms = UINT64_MAX,
+        .failure_reason = "FailedComputeMetricsReplicas",
+        .failure = bytes_of_string("the HPA has no metrics")};
 
     for (uint32_t i = 0; i < tree_count(metrics); i++) {
         const struct doc *metric = &metrics->elements[i];
-        int64_t replicas = -1;
-        struct doc cause = doc_null();
+        struct proposal proposal = autoscaler_metric_is_custom(metric)
+                                       ? propose_custom(scaling, metric, i)
+                                       : autoscaler_propose_resource(scaling, metric);
 
-        if ((autoscaler_metric_is_custom(metric)
-                    ? count_for_custom(scaling, metrics, i, &replicas, &cause)
-                    : count_for_use(scaling, metric, &replicas, &cause)) &&
-            replicas > replicas_needed) {
-            replicas_needed = replicas;
-            scaling->cause = doc_bytes(&cause);
+        autoscaler_add_metric(scaling, metric, &proposal);
+        summary.pending += proposal.state == PROPOSAL_PENDING;
+        if (proposal.state == PROPOSAL_FAILED && summary.failures++ == 0) {
+            summary.failure_reason = autoscaler_metric_failure(metric);
+            summary.failure = doc_bytes(&proposal.text);
+        }
+        if (proposal.state == PROPOSAL_VALID && proposal.replicas > summary.replicas) {
+            summary.replicas = proposal.replicas;
+            summary.cause = doc_bytes(&proposal.text);
+        }
+        if (proposal.state == PROPOSAL_VALID && proposal.taken_ms < summary.taken_ms) {
+            summary.taken_ms = proposal.taken_ms;
         }
     }
-    return scaling->failure.type == DOC_STRING && replicas_needed < scaling->current
-               ? -1
-               : replicas_needed;
+    return summary;
 }
 
-/* -- The status -------------------------------------------------------------------------------- */
-
-static void add_condition(
-    struct scaling *scaling, const char *type, bool is_true, const char *reason, struct doc message)
+/* Whether the decision must wait for newer samples. Scaling up never waits for another metric,
+ * because that one could only raise the count. */
+static bool must_wait(const struct scaling *scaling, const struct summary *summary)
 {
-    struct tree *tree = &scaling->tree;
-    const struct condition_fields fields = {.type = type,
-        .is_true = is_true,
-        .now = lookup_now(scaling->input, tree),
-        .reason = doc_text(reason),
-        .message = message};
-    const struct doc *previous = NULL;
-
-    FOR_EACH (old, GET_LIST(&scaling->doc, HorizontalPodAutoscaler.status.conditions)) {
-        if (TEXT_IS(old, Condition.type, type) &&
-            TEXT_IS(old, Condition.status, is_true ? "True" : "False")) {
-            previous = old;
-        }
+    if (summary->pending > 0) {
+        return summary->replicas <= scaling->target.replicas;
     }
-    tree_append(tree, &scaling->conditions, condition_build(tree, previous, &fields));
-}
-
-/* Return the value of an element of status.currentMetrics, whatever its metric type. */
-static struct quantity read_current(const struct doc *status)
-{
-    static const field_id paths[] = {FIELD(MetricStatus.resource.current.averageValue),
-        FIELD(MetricStatus.containerResource.current.averageValue),
-        FIELD(MetricStatus.pods.current.averageValue), FIELD(MetricStatus.object.current.value),
-        FIELD(MetricStatus.object.current.averageValue), FIELD(MetricStatus.external.current.value),
-        FIELD(MetricStatus.external.current.averageValue)};
-    struct quantity value = {0};
-
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        const struct doc *found = field_get(status, paths[i]);
-        if (found != NULL && quantity_parse(doc_bytes(found), &value) == ERR_OK) {
-            break;
-        }
-    }
-    return value;
-}
-
-/* Whether a metric has changed by more than 10%. Smaller changes do not justify a log entry. */
-static bool have_metrics_changed(const struct scaling *scaling)
-{
-    const struct doc *before = GET(&scaling->doc, HorizontalPodAutoscaler.status.currentMetrics);
-
-    if (tree_count(before) != scaling->metrics.count) {
-        return true;
-    }
-    for (uint32_t i = 0; i < scaling->metrics.count; i++) {
-        struct quantity old = read_current(&before->elements[i]);
-        struct quantity new = read_current(&scaling->metrics.elements[i]);
-        __int128 moved = new.nanos > old.nanos ? new.nanos - old.nanos : old.nanos - new.nanos;
-
-        if (moved * 10 > old.nanos) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Update the HPA's status. currentMetrics keeps its old values unless one changed by more than
- * 10%. */
-static enum err write_status(
-    struct scaling *scaling, const struct autoscaler_memory *memory, int64_t desired)
-{
-    struct tree *tree = &scaling->tree;
-    const struct doc *old = GET(&scaling->doc, HorizontalPodAutoscaler.status);
-    const struct doc *measured = GET(old, HorizontalPodAutoscalerStatus.currentMetrics);
-    struct doc status = tree_shallow(tree, old);
-    struct doc after = tree_shallow(tree, &scaling->doc);
-    int64_t replicas =
-        scaling->target_kind == NULL ? 0 : scale_observed(scaling->target_kind, &scaling->target);
-
-    (void)doc_object_remove(&status, bytes_of_string("currentReplicas"));
-    if (replicas > 0) {
-        SET_FIELD(tree, &status, HorizontalPodAutoscalerStatus.currentReplicas, doc_int(replicas));
-    }
-    SET_FIELD(tree, &status, HorizontalPodAutoscalerStatus.desiredReplicas, doc_int(desired));
-    if (memory->recommended >= 0) {
-        add_condition(scaling, MEMORY, true, "Recorded", autoscaler_memory_write(tree, memory));
-    }
-    status_condition_keep_others(tree, &scaling->doc,
-        (const char *const[]){"AbleToScale", "ScalingActive", "ScalingLimited", MEMORY, NULL},
-        &scaling->conditions);
-    SET_FIELD(tree, &status, HorizontalPodAutoscalerStatus.conditions, scaling->conditions);
-    SET_FIELD(tree, &status, HorizontalPodAutoscalerStatus.currentMetrics,
-        measured != NULL && !have_metrics_changed(scaling) ? *measured : scaling->metrics);
-    if (desired != scaling->current && scaling->target.type == DOC_OBJECT) {
-        SET_FIELD(tree, &status, HorizontalPodAutoscalerStatus.lastScaleTime,
-            lookup_now(scaling->input, tree));
-    }
-    SET_FIELD(tree, &after, HorizontalPodAutoscaler.status, status);
-    status_condition_drop_annotation(tree, &after, OLD_MEMORY);
-    return reaction_update(scaling->reaction, tree, KIND_HORIZONTAL_POD_AUTOSCALER, after);
+    return summary->failures == 0 && summary->replicas < scaling->target.replicas &&
+           summary->taken_ms < scaling->scaled_ms + SETTLE_MS;
 }
 
 /* -- Scaling ----------------------------------------------------------------------------------- */
-
-static enum err scale(struct scaling *scaling, int64_t replicas)
-{
-    struct tree *tree = &scaling->tree;
-    struct doc after = scale_set(tree, scaling->target_kind, &scaling->target, replicas);
-
-    TRY(tree->err);
-    return reaction_decide(scaling->reaction, DECISION_UPDATE, scaling->target_kind, after);
-}
 
 static void record_event(
     struct scaling *scaling, bool is_warning, const char *reason, struct bytes message)
@@ -568,60 +247,86 @@ static void set_limited_condition(struct scaling *scaling, const char *reason)
 
     for (size_t i = 0; reason != NULL && i < sizeof texts / sizeof texts[0]; i++) {
         if (strcmp(reason, texts[i][0]) == 0) {
-            add_condition(scaling, "ScalingLimited", true, reason, doc_text(texts[i][1]));
+            autoscaler_set_condition(
+                scaling, "ScalingLimited", true, reason, doc_text(texts[i][1]));
         }
     }
     if (reason == NULL) {
-        add_condition(scaling, "ScalingLimited", false, "DesiredWithinRange",
+        autoscaler_set_condition(scaling, "ScalingLimited", false, "DesiredWithinRange",
             doc_text("the desired count is within the acceptable range"));
     }
 }
 
-/* Scale the target to the decided replica count, and set the AbleToScale condition. */
-static enum err apply_decision(struct scaling *scaling, struct autoscaler_memory *memory,
-    const struct autoscaler_decision *decision, const char *why)
+/* Scale the target, unless admission has just refused that. `why` is for the event. */
+static enum err rescale(struct scaling *scaling, int64_t replicas, struct bytes why)
 {
-    int64_t now_s = (int64_t)(scaling->input->now_ms / 1000);
-    int64_t change = decision->replicas - scaling->current;
+    const struct scale_target *target = &scaling->target;
+    struct bytes refusal = scaling->input->refusal;
     struct tree *tree = &scaling->tree;
-    struct doc message;
+    struct bytes event =
+        text_format(tree->arena, "New size: %lld; reason: %.*s", (long long)replicas, TEXT_OF(why));
+    struct doc after;
 
-    if (change != 0) {
-        TRY(scale(scaling, decision->replicas));
-        autoscaler_memory_record(memory, change, now_s);
-        add_condition(scaling, "AbleToScale", true, "SucceededRescale",
-            tree_format(tree, "the HPA controller was able to update the target scale to %lld",
-                (long long)decision->replicas));
-        if (why != NULL) {
-            message =
-                tree_format(tree, "New size: %lld; reason: %s", (long long)decision->replicas, why);
-        } else if (change > 0) {
-            message = tree_format(tree, "New size: %lld; reason: %.*s above target",
-                (long long)decision->replicas, TEXT_OF(scaling->cause));
-        } else {
-            message = tree_format(tree, "New size: %lld; reason: All metrics below target",
-                (long long)decision->replicas);
-        }
-        record_event(scaling, false, "SuccessfulRescale", doc_bytes(&message));
-    } else if (decision->stabilized != NULL) {
-        add_condition(scaling, "AbleToScale", true, decision->stabilized,
+    if (refusal.size > 0) {
+        autoscaler_set_condition(scaling, "AbleToScale", false, "FailedUpdateScale",
+            tree_format(tree, "the HPA controller was unable to update the target scale: %.*s",
+                TEXT_OF(refusal)));
+        record_event(scaling, true, "FailedRescale",
+            text_format(tree->arena, "%.*s; error: %.*s", TEXT_OF(event), TEXT_OF(refusal)));
+        return ERR_OK;
+    }
+    after = scale_set(tree, target->kind, &target->doc, replicas);
+    TRY(tree->err);
+    TRY(reaction_decide(scaling->reaction, DECISION_UPDATE, target->kind, after));
+    autoscaler_memory_record(
+        &scaling->memory, replicas - target->replicas, (int64_t)(scaling->input->now_ms / 1000));
+    scaling->desired = replicas;
+    scaling->is_scaled = true;
+    autoscaler_set_condition(scaling, "AbleToScale", true, "SucceededRescale",
+        tree_format(tree, "the HPA controller was able to update the target scale to %lld",
+            (long long)replicas));
+    record_event(scaling, false, "SuccessfulRescale", event);
+    return ERR_OK;
+}
+
+/* Scale the target to the decided replica count, and set the AbleToScale condition. */
+static enum err apply_decision(
+    struct scaling *scaling, const struct autoscaler_decision *decision, struct bytes cause)
+{
+    if (decision->replicas > scaling->target.replicas) {
+        return rescale(scaling, decision->replicas,
+            text_format(scaling->input->arena, "%.*s above target", TEXT_OF(cause)));
+    }
+    if (decision->replicas < scaling->target.replicas) {
+        return rescale(scaling, decision->replicas, bytes_of_string("All metrics below target"));
+    }
+    scaling->desired = decision->replicas;
+    if (decision->stabilized != NULL) {
+        autoscaler_set_condition(scaling, "AbleToScale", true, decision->stabilized,
             doc_text(strcmp(decision->stabilized, "ScaleUpStabilized") == 0
                          ? "recent recommendations were lower than current one, applying the "
                            "lowest recent recommendation"
                          : "recent recommendations were higher than current one, applying the "
                            "highest recent recommendation"));
     } else {
-        add_condition(scaling, "AbleToScale", true, "ReadyForNewScale",
+        autoscaler_set_condition(scaling, "AbleToScale", true, "ReadyForNewScale",
             doc_text("recommended size matches current size"));
     }
     return ERR_OK;
 }
 
+/* A reconcile without a recommendation ends the previous one. */
+static void end_recommendation(struct scaling *scaling)
+{
+    autoscaler_memory_pause(
+        &scaling->memory, scaling->target.replicas, (int64_t)(scaling->input->now_ms / 1000));
+}
+
 static void set_inactive(struct scaling *scaling, const char *reason, struct doc message)
 {
-    add_condition(scaling, "AbleToScale", true, "SucceededGetScale",
+    autoscaler_set_condition(scaling, "AbleToScale", true, "SucceededGetScale",
         doc_text("the HPA controller was able to get the target's current scale"));
-    add_condition(scaling, "ScalingActive", false, reason, message);
+    autoscaler_set_condition(scaling, "ScalingActive", false, reason, message);
 }
 
 /* Two HPAs for the same pods would undo each other's changes. Returns true if it has reported that.
@@ -641,73 +346,91 @@ static bool report_duplicate(struct scaling *scaling)
     return true;
 }
 
-static enum err follow_metrics(
-    struct scaling *scaling, struct autoscaler_memory *memory, int64_t *out_desired)
+static void report_failure(struct scaling *scaling, const struct summary *summary)
+{
+    end_recommendation(scaling);
+    set_inactive(scaling, summary->failure_reason,
+        tree_format(&scaling->tree, "the HPA was unable to compute the replica count: %.*s",
+            TEXT_OF(summary->failure)));
+    record_event(scaling, true, "FailedComputeMetricsReplicas",
+        text_format(scaling->input->arena,
+            "invalid metrics (%u invalid out of %u), first error is: %.*s", summary->failures,
+            GET_COUNT(&scaling->doc, HorizontalPodAutoscaler.spec.metrics),
+            TEXT_OF(summary->failure)));
+}
+
+static enum err follow_metrics(struct scaling *scaling, const struct summary *summary)
 {
     const struct autoscaler_limits limits = {
         .least = GET_INT(&scaling->doc, HorizontalPodAutoscaler.spec.minReplicas),
         .most = GET_INT(&scaling->doc, HorizontalPodAutoscaler.spec.maxReplicas),
         .behavior = GET(&scaling->doc, HorizontalPodAutoscaler.spec.behavior),
         .now_s = (int64_t)(scaling->input->now_ms / 1000)};
-    int64_t replicas_needed = desired_replicas(scaling);
+    int64_t current = scaling->target.replicas;
     struct autoscaler_decision decision;
-    enum err err;
 
-    if (replicas_needed < 0) {
-        set_inactive(scaling, scaling->failure_reason,
-            tree_format(&scaling->tree, "the HPA was unable to compute the replica count: %.*s",
-                TEXT_OF(doc_bytes(&scaling->failure))));
-        record_event(scaling, true, scaling->failure_reason, doc_bytes(&scaling->failure));
-        record_event(scaling, true, "FailedComputeMetricsReplicas",
-            text_format(scaling->input->arena,
-                "invalid metrics (%u invalid out of %u), first error is: %.*s", scaling->failures,
-                GET_COUNT(&scaling->doc, HorizontalPodAutoscaler.spec.metrics),
-                TEXT_OF(doc_bytes(&scaling->failure))));
+    if (summary->failures > 0) {
+        record_event(scaling, true, summary->failure_reason, summary->failure);
+    }
+    /* A failed metric might need more replicas than the others, so it prevents scaling down. */
+    if (summary->replicas < (summary->failures > 0 ? current : 0)) {
+        report_failure(scaling, summary);
         return ERR_OK;
     }
-    decision = autoscaler_rule_decide(memory, &limits, scaling->current, replicas_needed);
-    if (decision.replicas != scaling->current && report_duplicate(scaling)) {
+    decision = autoscaler_rule_decide(&scaling->memory, &limits, current, summary->replicas);
+    if (decision.replicas != current && report_duplicate(scaling)) {
         return ERR_OK;
     }
-    *out_desired = decision.replicas;
-    err = apply_decision(scaling, memory, &decision, NULL);
-    add_condition(scaling, "ScalingActive", true, "ValidMetricFound",
+    autoscaler_set_condition(scaling, "ScalingActive", true, "ValidMetricFound",
         tree_format(&scaling->tree,
             "the HPA was able to successfully calculate a replica count from %.*s",
-            TEXT_OF(scaling->cause)));
+            TEXT_OF(summary->cause)));
     set_limited_condition(scaling, decision.limited);
-    return err;
+    return apply_decision(scaling, &decision, summary->cause);
 }
 
-/* Fall back to the annotation, because an earlier release writes it and drops the condition. */
-static struct bytes stored_memory(const struct doc *autoscaler)
+static enum err reconcile_metrics(struct scaling *scaling)
 {
-    const struct doc *condition = condition_find(autoscaler, MEMORY);
+    struct summary summary;
 
-    return condition != NULL ? GET_TEXT(condition, Condition.message)
-                             : tree_text(GET(autoscaler, Object.metadata.annotations), OLD_MEMORY);
+    scaling->scaled_ms = read_scaled_ms(scaling);
+    scaling->more =
+        tolerance_of(scaling, FIELD(HorizontalPodAutoscaler.spec.behavior.scaleUp.tolerance));
+    scaling->less =
+        tolerance_of(scaling, FIELD(HorizontalPodAutoscaler.spec.behavior.scaleDown.tolerance));
+    summary = evaluate_metrics(scaling);
+    if (!must_wait(scaling, &summary)) {
+        TRY(follow_metrics(scaling, &summary));
+        return autoscaler_write_status(scaling);
+    }
+    /* After an edit, clients would show a former metric's value for the one in its place. */
+    return GET_COUNT(&scaling->doc, HorizontalPodAutoscaler.status.currentMetrics) > 0 &&
+                   autoscaler_has_other_metrics(scaling)
+               ? autoscaler_write_status(scaling)
+               : ERR_OK;
 }
 
-static enum err fail_target(struct scaling *scaling, const struct autoscaler_memory *memory)
+static void report_missing_target(struct scaling *scaling)
 {
     const struct doc *reference = GET(&scaling->doc, HorizontalPodAutoscaler.spec.scaleTargetRef);
     struct doc text = tree_format(&scaling->tree, "%.*s \"%.*s\" not found, or it has no scale",
         TEXT_OF(GET_TEXT(reference, CrossVersionObjectReference.kind)),
         TEXT_OF(GET_TEXT(reference, CrossVersionObjectReference.name)));
 
-    add_condition(scaling, "AbleToScale", false, "FailedGetScale",
+    autoscaler_set_condition(scaling, "AbleToScale", false, "FailedGetScale",
         tree_format(&scaling->tree,
             "the HPA controller was unable to get the target's current scale: %.*s",
             TEXT_OF(doc_bytes(&text))));
     record_event(scaling, true, "FailedGetScale", doc_bytes(&text));
-    return write_status(scaling, memory, 0);
+    if (scaling->memory.recommended != AUTOSCALER_NEVER) {
+        end_recommendation(scaling);
+    }
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
-    struct autoscaler_memory memory;
     struct scaling scaling;
-    int64_t least, most, desired;
+    int64_t least, most;
 
     TRY(autoscaler_begin(&scaling, input));
     if (scaling.doc.type != DOC_OBJECT) {
@@ -715,34 +438,33 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     }
     scaling.reaction = out_reaction;
     out_reaction->again_ms = input->now_ms + SYNC_PERIOD_MS;
-    autoscaler_memory_read(stored_memory(&scaling.doc), &memory);
-    if (scaling.target.type != DOC_OBJECT) {
-        return fail_target(&scaling, &memory);
-    }
+    autoscaler_read_memory(&scaling);
+    scaling.desired = GET_INT(&scaling.doc, HorizontalPodAutoscaler.status.desiredReplicas);
     least = GET_INT(&scaling.doc, HorizontalPodAutoscaler.spec.minReplicas);
     most = GET_INT(&scaling.doc, HorizontalPodAutoscaler.spec.maxReplicas);
-    desired = scaling.current;
-    if (scaling.current == 0 && least != 0) {
+    if (scaling.target.object == NULL) {
+        report_missing_target(&scaling);
+    } else if (autoscaler_reference_is_disabled(&scaling.doc, &scaling.target)) {
+        end_recommendation(&scaling);
+        scaling.desired = 0;
         set_inactive(&scaling, "ScalingDisabled",
             doc_text("scaling is disabled since the replica count of the target is zero"));
-    } else if (scaling.current > most || scaling.current < least) {
-        struct autoscaler_decision decision = {.replicas = scaling.current > most ? most : least};
-
-        desired = decision.replicas;
-        TRY(apply_decision(&scaling, &memory, &decision,
-            scaling.current > most ? "Current number of replicas above Spec.MaxReplicas"
-                                   : "Current number of replicas below Spec.MinReplicas"));
-    } else if (autoscaler_metric_is_awaited(
-                   &scaling.doc, input->measured, (int64_t)(input->now_ms / 1000))) {
-        return ERR_OK;
+    } else if (scaling.target.replicas > most) {
+        end_recommendation(&scaling);
+        TRY(rescale(
+            &scaling, most, bytes_of_string("Current number of replicas above Spec.MaxReplicas")));
+    } else if (scaling.target.replicas < least) {
+        end_recommendation(&scaling);
+        TRY(rescale(
+            &scaling, least, bytes_of_string("Current number of replicas below Spec.MinReplicas")));
     } else {
-        TRY(follow_metrics(&scaling, &memory, &desired));
+        return reconcile_metrics(&scaling);
     }
-    return write_status(&scaling, &memory, desired);
+    return autoscaler_write_status(&scaling);
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
-    .version = 9,
+    .version = 10,
     .simulation = REACTOR_LATE,
     .on_change = on_change,
     .measure = measure,

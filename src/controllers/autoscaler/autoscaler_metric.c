@@ -3,57 +3,57 @@
 
 #include <stdlib.h>
 
-#include "base/auto.h"
-#include "base/base64.h"
 #include "base/text.h"
-#include "base/uuid.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
 #include "schema/field/field.h"
 #include "schema/quantity.h"
-#include "state/object_peek.h"
 
 #define CUSTOM "custom.metrics.k8s.io"
 #define EXTERNAL "external.metrics.k8s.io"
 
-enum { TEXT_MAX = 4096, KEYS_MAX = 16, FRESH_MS = 60000, NEW_S = 15 };
+enum { TEXT_MAX = 4096 };
 
 static const struct type {
     const char *name, *source, *group, *failure;
-} types[] = {{"Pods", "pods", CUSTOM, "FailedGetPodsMetric"},
-    {"Object", "object", CUSTOM, "FailedGetObjectMetric"},
-    {"External", "external", EXTERNAL, "FailedGetExternalMetric"}};
+} types[] = {[METRIC_TYPE_PODS] = {"Pods", "pods", CUSTOM, "FailedGetPodsMetric"},
+    [METRIC_TYPE_OBJECT] = {"Object", "object", CUSTOM, "FailedGetObjectMetric"},
+    [METRIC_TYPE_EXTERNAL] = {"External", "external", EXTERNAL, "FailedGetExternalMetric"},
+    [METRIC_TYPE_RESOURCE] = {"Resource", "resource", NULL, "FailedGetResourceMetric"},
+    [METRIC_TYPE_CONTAINER_RESOURCE] = {"ContainerResource", "containerResource", NULL,
+        "FailedGetContainerResourceMetric"},
+    [METRIC_TYPE_UNKNOWN] = {.failure = "InvalidMetricSourceType"}};
 
-enum { PODS, OBJECT, EXTERNALLY, TYPES };
-
-static unsigned type_of(const struct doc *metric)
+enum autoscaler_metric_type autoscaler_metric_type(const struct doc *metric)
 {
     unsigned i = 0;
 
-    while (i < TYPES && !text_is(GET_TEXT(metric, MetricSpec.type), types[i].name)) {
+    while (i < METRIC_TYPE_UNKNOWN && !text_is(GET_TEXT(metric, MetricSpec.type), types[i].name)) {
         i++;
     }
-    return i;
+    return (enum autoscaler_metric_type)i;
 }
 
 bool autoscaler_metric_is_custom(const struct doc *metric)
 {
-    return type_of(metric) < TYPES;
+    return types[autoscaler_metric_type(metric)].group != NULL;
 }
 
 const char *autoscaler_metric_failure(const struct doc *metric)
 {
-    return types[type_of(metric)].failure;
+    return types[autoscaler_metric_type(metric)].failure;
 }
 
 const char *autoscaler_metric_group(const struct doc *metric)
 {
-    return types[type_of(metric)].group;
+    return types[autoscaler_metric_type(metric)].group;
 }
 
 const struct doc *autoscaler_metric_source(const struct doc *metric)
 {
-    return tree_at(metric, types[type_of(metric)].source);
+    enum autoscaler_metric_type type = autoscaler_metric_type(metric);
+
+    return type == METRIC_TYPE_UNKNOWN ? NULL : tree_at(metric, types[type].source);
 }
 
 /* -- Metrics API responses --------------------------------------------------------------------- */
@@ -71,11 +71,10 @@ static bool read_value(const struct doc *item, int64_t *out_millis)
 }
 
 void autoscaler_metric_write(
-    struct pack_writer *writer, const struct doc *metric, const struct doc *answer)
+    struct pack_writer *writer, enum autoscaler_metric_type type, const struct doc *answer)
 {
     static const char nothing[] = "no metrics returned";
     const struct doc *items = tree_at(answer, "items");
-    unsigned type = type_of(metric);
     int64_t sum = 0, value = 0;
     uint32_t count = 0;
 
@@ -89,9 +88,9 @@ void autoscaler_metric_write(
         pack_write_str(writer, bytes_of_string(nothing));
         return;
     }
-    if (type != PODS) {
-        pack_write_int(
-            writer, type == OBJECT && read_value(&items->elements[0], &value) ? value : sum);
+    if (type != METRIC_TYPE_PODS) {
+        pack_write_int(writer,
+            type == METRIC_TYPE_OBJECT && read_value(&items->elements[0], &value) ? value : sum);
         return;
     }
     pack_write_map(writer, count);
@@ -103,94 +102,23 @@ void autoscaler_metric_write(
     }
 }
 
-/* Position `reader` at the member `name`. Returns false if it is missing. */
-static bool find_member(struct bytes values, const char *name, struct pack_reader *reader)
+uint64_t autoscaler_metric_time(const struct doc *answer, uint64_t sent_ms)
 {
-    uint32_t keys;
+    uint64_t earliest_ms =
+        sent_ms > AUTOSCALER_METRIC_LAG_MS ? sent_ms - AUTOSCALER_METRIC_LAG_MS : 0;
+    uint64_t taken_ms = sent_ms;
 
-    pack_reader_init(reader, values);
-    keys = pack_read_map(reader, KEYS_MAX);
-    for (uint32_t i = 0; i < keys; i++) {
-        if (text_is(pack_read_str(reader, TEXT_MAX), name)) {
-            return true;
+    FOR_EACH (item, tree_at(answer, "items")) {
+        int64_t stamp_s = lookup_seconds(tree_text(item, "timestamp"));
+
+        if (stamp_s > 0 && (uint64_t)stamp_s * 1000 < taken_ms) {
+            taken_ms = (uint64_t)stamp_s * 1000;
         }
-        pack_read_skip(reader);
     }
-    return false;
-}
-
-static bool is_fresh(struct bytes values, uint64_t now_ms)
-{
-    struct pack_reader reader;
-    uint64_t taken_ms =
-        find_member(values, "taken", &reader) ? pack_read_uint(&reader, INT64_MAX) : 0;
-
-    return taken_ms != 0 && taken_ms + FRESH_MS > now_ms;
-}
-
-enum err autoscaler_metric_append_values(
-    const struct view *view, struct bytes key, uint64_t now_ms, struct buffer *out_measured)
-{
-    AUTO(buffer_deinit) struct buffer figures = {.size_max = AUTOSCALER_METRIC_SIZE_MAX};
-    char name[sizeof AUTOSCALER_METRIC_PREFIX + UUID_TEXT_SIZE] = AUTOSCALER_METRIC_PREFIX;
-    struct object_key place;
-    const struct object *object =
-        object_key_decode(key, &place) == ERR_OK ? view_get(view, &place) : NULL;
-    const struct object *measurement;
-
-    if (object == NULL) {
-        return ERR_OK;
-    }
-    uuid_write(object_uid(object), name + strlen(AUTOSCALER_METRIC_PREFIX));
-    place = object_key_of("reckon.dev", "measurements", "", name);
-    measurement = view_get(view, &place);
-    if (measurement == NULL ||
-        base64_decode(object_peek_text(measurement, "status", "figures"), &figures) != ERR_OK ||
-        !is_fresh(buffer_bytes(&figures), now_ms)) {
-        return ERR_OK;
-    }
-    return buffer_append(out_measured, figures.base, figures.size);
-}
-
-struct bytes autoscaler_metric_find_values(struct bytes measured)
-{
-    struct pack_reader reader;
-
-    pack_reader_init(&reader, measured);
-    while (pack_reader_next(&reader) == PACK_ARRAY) {
-        pack_read_skip(&reader);
-    }
-    return pack_reader_next(&reader) == PACK_MAP ? pack_read_value(&reader) : bytes_of(NULL, 0);
-}
-
-bool autoscaler_metric_is_awaited(
-    const struct doc *autoscaler, struct bytes measured, int64_t now_s)
-{
-    int64_t created_s =
-        lookup_seconds(GET_TEXT(autoscaler, HorizontalPodAutoscaler.metadata.creationTimestamp));
-    bool has_foreign = false;
-
-    FOR_EACH (metric, GET_LIST(autoscaler, HorizontalPodAutoscaler.spec.metrics)) {
-        has_foreign = has_foreign || autoscaler_metric_is_custom(metric);
-    }
-    return has_foreign && now_s < created_s + NEW_S &&
-           autoscaler_metric_find_values(measured).size == 0;
+    return taken_ms > earliest_ms ? taken_ms : earliest_ms;
 }
 
 /* -- Replica count ----------------------------------------------------------------------------- */
-
-/* Position `reader` at the metric's value. Returns false if it is missing. */
-static bool find_value(const struct autoscaler_metric *metric, struct pack_reader *reader)
-{
-    if (!find_member(metric->values, "metrics", reader) ||
-        pack_read_array(reader, AUTOSCALER_METRICS_MAX) <= metric->place) {
-        return false;
-    }
-    for (uint32_t i = 0; i < metric->place; i++) {
-        pack_read_skip(reader);
-    }
-    return true;
-}
 
 static struct doc amount(struct tree *tree, int64_t millis)
 {
@@ -214,7 +142,7 @@ static struct doc status_of(
     SET_OPTIONAL(tree, &about, ObjectMetricStatus.describedObject, described);
     SET_FIELD(
         tree, &status, MetricStatus.type, doc_string(GET_TEXT(metric->metric, MetricSpec.type)));
-    tree_set(tree, &status, types[type_of(metric->metric)].source, about);
+    tree_set(tree, &status, types[autoscaler_metric_type(metric->metric)].source, about);
     return status;
 }
 
@@ -284,16 +212,30 @@ static int64_t count_whole(const struct autoscaler_metric *metric, int64_t now, 
     return needed > INT32_MAX ? INT32_MAX : (int64_t)needed;
 }
 
-static struct doc name_metric(const struct autoscaler_metric *metric, struct tree *tree)
+static struct doc name_metric(const struct doc *metric, struct tree *tree)
 {
-    const struct doc *source = autoscaler_metric_source(metric->metric);
+    const struct doc *source = autoscaler_metric_source(metric);
     struct bytes kind = GET_TEXT(source, ObjectMetricSource.describedObject.kind);
     struct bytes name = GET_TEXT(source, ObjectMetricSource.metric.name);
 
-    return type_of(metric->metric) == OBJECT
+    return autoscaler_metric_type(metric) == METRIC_TYPE_OBJECT
                ? tree_format(tree, "%.*s metric %.*s", TEXT_OF(kind), TEXT_OF(name))
-               : tree_format(
-                     tree, "%s metric %.*s", types[type_of(metric->metric)].source, TEXT_OF(name));
+               : tree_format(tree, "%s metric %.*s", types[autoscaler_metric_type(metric)].source,
+                     TEXT_OF(name));
+}
+
+struct doc autoscaler_metric_error(const struct doc *metric, struct tree *tree, struct bytes why)
+{
+    struct doc name = name_metric(metric, tree);
+
+    return tree_format(tree, "unable to get %.*s: %.*s", TEXT_OF(doc_bytes(&name)), TEXT_OF(why));
+}
+
+static enum err fail(const struct autoscaler_metric *metric, struct tree *tree, struct bytes why,
+    struct doc *out_cause)
+{
+    *out_cause = autoscaler_metric_error(metric->metric, tree, why);
+    return ERR_NOT_FOUND;
 }
 
 enum err autoscaler_metric_count(const struct autoscaler_metric *metric, struct tree *tree,
@@ -307,34 +249,37 @@ enum err autoscaler_metric_count(const struct autoscaler_metric *metric, struct 
     struct pack_reader reader;
     struct quantity quantity = {0};
     int64_t desired, now;
-    bool is_found = find_value(metric, &reader);
 
-    *out_cause = name_metric(metric, tree);
+    *out_cause = name_metric(metric->metric, tree);
     (void)!quantity_parse(tree_text(target, field), &quantity);
     desired = quantity_millis(&quantity);
-    if (!is_found || desired <= 0 || pack_reader_next(&reader) == PACK_STR) {
-        struct bytes why = is_found && desired > 0 ? pack_read_str(&reader, TEXT_MAX)
-                                                   : bytes_of_string("no metrics returned yet");
-        *out_cause = tree_format(
-            tree, "unable to get %.*s: %.*s", TEXT_OF(doc_bytes(out_cause)), TEXT_OF(why));
-        return ERR_NOT_FOUND;
+    pack_reader_init(&reader, metric->value);
+    if (desired <= 0) {
+        return fail(metric, tree, bytes_of_string("its target has no positive value"), out_cause);
     }
-    if (type_of(metric->metric) == PODS) {
+    if (pack_reader_next(&reader) == PACK_STR) {
+        return fail(metric, tree, pack_read_str(&reader, TEXT_MAX), out_cause);
+    }
+    if (autoscaler_metric_type(metric->metric) == METRIC_TYPE_PODS) {
         if (count_pods(metric, tree->arena, &reader, desired, &outcome) != ERR_OK) {
-            *out_cause = tree_format(tree,
-                "unable to get %.*s: did not receive metrics for targeted pods (pods might be "
-                "unready)",
-                TEXT_OF(doc_bytes(out_cause)));
-            return ERR_NOT_FOUND;
+            return fail(metric, tree,
+                bytes_of_string(
+                    "did not receive metrics for targeted pods (pods might be unready)"),
+                out_cause);
         }
         *out_replicas = outcome.replicas;
         *out_status = status_of(metric, tree, field, outcome.average);
         return ERR_OK;
     }
     now = pack_read_int(&reader);
+    if (pack_reader_result(&reader) != ERR_OK) {
+        return fail(metric, tree, bytes_of_string("its sample is malformed"), out_cause);
+    }
     *out_replicas =
         count_whole(metric, now, desired, is_average ? metric->current : metric->ready, is_average);
-    *out_status = status_of(
-        metric, tree, field, is_average && metric->current > 0 ? now / metric->current : now);
+    if (is_average && metric->current > 0) {
+        now = now / metric->current + (now % metric->current > 0);
+    }
+    *out_status = status_of(metric, tree, field, now);
     return ERR_OK;
 }

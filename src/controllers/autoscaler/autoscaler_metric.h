@@ -4,11 +4,6 @@
  * custom.metrics.k8s.io, External metrics from external.metrics.k8s.io. This file parses a response
  * and computes the desired replica count; the server's metric_reader.h sends the requests.
  *
- * The values of all metrics of an HPA are stored in one MessagePack map. "taken" is the time and
- * "metrics" has one value per metric, by position: nil if no other API serves the metric, a string
- * that explains why there is no value, a number in thousandths, or a map of such numbers by pod
- * name.
- *
  * Thread   any: pure functions.
  */
 #ifndef CONTROLLERS_AUTOSCALER_AUTOSCALER_METRIC_H
@@ -16,44 +11,45 @@
 
 #include "base/pack.h"
 #include "controllers/autoscaler/autoscaler_rule.h"
-#include "state/view.h"
 
-#define AUTOSCALER_METRICS_MAX 64
-/* The Measurement is named by this prefix and the HPA's UID. */
-#define AUTOSCALER_METRIC_PREFIX "autoscaler-"
-#define AUTOSCALER_METRIC_SIZE_MAX (256u << 10)
+/* Kubernetes ignores timestamps and waits this long between decisions. An adapter whose timestamps
+ * lag further, or whose clock is wrong, must not stop an HPA. */
+#define AUTOSCALER_METRIC_LAG_MS 15000
+
+enum autoscaler_metric_type {
+    METRIC_TYPE_PODS,
+    METRIC_TYPE_OBJECT,
+    METRIC_TYPE_EXTERNAL,
+    METRIC_TYPE_RESOURCE,
+    METRIC_TYPE_CONTAINER_RESOURCE,
+    METRIC_TYPE_UNKNOWN
+};
+
+/* The type of a MetricSpec or MetricStatus. */
+enum autoscaler_metric_type autoscaler_metric_type(const struct doc *metric);
 
 /* Whether another API serves the metric (a custom or external metric). */
 bool autoscaler_metric_is_custom(const struct doc *metric);
 
-/* Return the API group that serves the metric, or the metric's source. The source is the field that
- * `type` selects: pods, object or external. */
+/* The API group that serves a custom or external metric. */
 const char *autoscaler_metric_group(const struct doc *metric);
+
+/* The field that `type` selects in any MetricSpec or MetricStatus; NULL if there is none. */
 const struct doc *autoscaler_metric_source(const struct doc *metric);
 
-/* Write the value from the response, or an error text if the response cannot be read. */
+/* Write a sample's value (autoscaler_sample.h) from the response, or an error text if the response
+ * cannot be read. */
 void autoscaler_metric_write(
-    struct pack_writer *writer, const struct doc *metric, const struct doc *answer);
+    struct pack_writer *writer, enum autoscaler_metric_type type, const struct doc *answer);
 
-/*
- * Append the latest received values for the HPA with this encoded key; nothing if they are stale.
- * ERR_TOO_BIG, ERR_NO_MEMORY.
- */
-MUST_USE enum err autoscaler_metric_append_values(
-    const struct view *view, struct bytes key, uint64_t now_ms, struct buffer *out_measured);
-
-/* Return the custom and external metric values, which follow the pods in `measured`, or empty. */
-struct bytes autoscaler_metric_find_values(struct bytes measured);
-
-/* Whether the HPA is so new that its metrics should not yet be reported as missing. */
-bool autoscaler_metric_is_awaited(
-    const struct doc *autoscaler, struct bytes measured, int64_t now_s);
+/* When the values of a response were measured, given when the request was sent. The oldest
+ * timestamp counts, within AUTOSCALER_METRIC_LAG_MS before `sent_ms`. */
+uint64_t autoscaler_metric_time(const struct doc *answer, uint64_t sent_ms);
 
 /* The inputs for computing the replica count of one metric. */
 struct autoscaler_metric {
     const struct doc *metric;
-    struct bytes values; /* The MessagePack map; empty: no values were received. */
-    uint32_t place;
+    struct bytes value;          /* Of its sample. */
     struct autoscaler_pod *pods; /* The target's pods. The computation sets their `used` field. */
     const struct bytes *names;
     uint32_t pods_count;
@@ -69,7 +65,10 @@ struct autoscaler_metric {
 MUST_USE enum err autoscaler_metric_count(const struct autoscaler_metric *metric, struct tree *tree,
     int64_t *out_replicas, struct doc *out_status, struct doc *out_cause);
 
-/* The condition reason to use if the metric is unavailable. */
+/* The message for a custom or external metric that is unavailable. */
+struct doc autoscaler_metric_error(const struct doc *metric, struct tree *tree, struct bytes why);
+
+/* The condition reason to use if a metric of any type is unavailable. */
 const char *autoscaler_metric_failure(const struct doc *metric);
 
 #endif

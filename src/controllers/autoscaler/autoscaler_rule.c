@@ -133,7 +133,7 @@ void autoscaler_memory_read(struct bytes text, struct autoscaler_memory *out_mem
 {
     struct bytes word;
 
-    *out_memory = (struct autoscaler_memory){.recommended = -1};
+    *out_memory = (struct autoscaler_memory){.recommended = AUTOSCALER_NEVER};
     while (text_next(&text, ' ', &word)) {
         bool is_change = word.size > 0 && (word.base[0] == '+' || word.base[0] == '-');
         bool is_less = is_change && word.base[0] == '-';
@@ -141,6 +141,10 @@ void autoscaler_memory_read(struct bytes text, struct autoscaler_memory *out_mem
         uint64_t replicas, at_s = 0;
         struct bytes number;
 
+        if (text_is(word, "=none")) {
+            out_memory->recommended = AUTOSCALER_PAUSED;
+            continue;
+        }
         if (is_change || is_last) {
             word = bytes_of(word.base + 1, word.size - 1);
         }
@@ -161,7 +165,9 @@ void autoscaler_memory_read(struct bytes text, struct autoscaler_memory *out_mem
 
 struct doc autoscaler_memory_write(struct tree *tree, const struct autoscaler_memory *memory)
 {
-    struct doc text = tree_format(tree, "=%lld", (long long)memory->recommended);
+    struct doc text = memory->recommended == AUTOSCALER_PAUSED
+                          ? doc_text("=none")
+                          : tree_format(tree, "=%lld", (long long)memory->recommended);
 
     for (uint32_t i = 0; i < memory->past_count; i++) {
         const struct autoscaler_past *past = &memory->past[i];
@@ -250,6 +256,23 @@ static void compact(struct autoscaler_memory *memory)
     while (memory->past_count + 2 > AUTOSCALER_PAST_MAX) {
         merge_closest(memory);
     }
+}
+
+/* The current count serves as the first recommendation, so that a new HPA does not scale down at
+ * once. */
+static int64_t last_recommendation(const struct autoscaler_memory *memory, int64_t current)
+{
+    return memory->recommended == AUTOSCALER_NEVER ? current : memory->recommended;
+}
+
+void autoscaler_memory_pause(struct autoscaler_memory *memory, int64_t current, int64_t now_s)
+{
+    int64_t before = last_recommendation(memory, current);
+
+    if (before != AUTOSCALER_PAUSED) {
+        remember(memory, (struct autoscaler_past){.replicas = before, .at_s = now_s});
+    }
+    memory->recommended = AUTOSCALER_PAUSED;
 }
 
 void autoscaler_memory_record(struct autoscaler_memory *memory, int64_t change, int64_t now_s)
@@ -369,12 +392,10 @@ struct autoscaler_decision autoscaler_rule_decide(struct autoscaler_memory *memo
     const struct autoscaler_limits *limits, int64_t current, int64_t wanted)
 {
     struct autoscaler_decision decision;
-    /* The current count serves as the first recommendation, so that a new HPA does not scale down
-     * at once. */
-    int64_t before = memory->recommended >= 0 ? memory->recommended : current;
+    int64_t before = last_recommendation(memory, current);
     int64_t limit;
 
-    if (before != wanted) {
+    if (before != wanted && before != AUTOSCALER_PAUSED) {
         remember(memory, (struct autoscaler_past){.replicas = before, .at_s = limits->now_s});
     }
     memory->recommended = wanted;
@@ -387,10 +408,10 @@ struct autoscaler_decision autoscaler_rule_decide(struct autoscaler_memory *memo
         decision.stabilized = "ScaleUpStabilized";
     }
     limit = find_limit(memory, limits, current, decision.replicas > current);
-    if (decision.replicas > current && decision.replicas > limit) {
+    if (decision.replicas > current && decision.replicas > limit && limit < limits->most) {
         decision.replicas = limit;
         decision.limited = "ScaleUpLimit";
-    } else if (decision.replicas < current && decision.replicas < limit) {
+    } else if (decision.replicas < current && decision.replicas < limit && limit > limits->least) {
         decision.replicas = limit;
         decision.limited = "ScaleDownLimit";
     }

@@ -49,12 +49,15 @@ MUST_USE enum err autoscaler_rule_count(struct autoscaler_pod *pods, uint32_t co
 
 /* -- Scaling behavior -------------------------------------------------------------------------- */
 
+#define AUTOSCALER_NEVER (-1)  /* The HPA has no history yet. */
+#define AUTOSCALER_PAUSED (-2) /* The last recommendation has ended. */
+
 /*
  * The HPA's state between reconcile runs. It is stored in a condition, and changes only when the
  * recommendation or the replica count does.
  */
 struct autoscaler_memory {
-    int64_t recommended; /* The latest recommendation; -1: none yet. */
+    int64_t recommended; /* The current recommendation, AUTOSCALER_NEVER or AUTOSCALER_PAUSED. */
     struct autoscaler_past {
         /* True for a scale event, false for a recommendation that ended at `at_s`. */
         bool is_change;
@@ -64,7 +67,8 @@ struct autoscaler_memory {
     uint32_t past_count;
 };
 
-/* Parse a text like "=3 5<1797819300 +2@1797819310"; unreadable parts are dropped. */
+/* Parse a text like "=3 5<1797819300 +2@1797819310", which begins with "=none" during a pause.
+ * Unreadable parts are dropped. */
 void autoscaler_memory_read(struct bytes text, struct autoscaler_memory *out_memory);
 struct doc autoscaler_memory_write(struct tree *tree, const struct autoscaler_memory *memory);
 
@@ -84,6 +88,10 @@ struct autoscaler_decision {
 /* Record the recommendation `wanted`, and decide the replica count that replaces `current`. */
 struct autoscaler_decision autoscaler_rule_decide(struct autoscaler_memory *memory,
     const struct autoscaler_limits *limits, int64_t current, int64_t wanted);
+
+/* End the current recommendation, so that it leaves the stabilization windows while the HPA makes
+ * no new one. */
+void autoscaler_memory_pause(struct autoscaler_memory *memory, int64_t current, int64_t now_s);
 
 /* Record that the replica count was changed by `change`. */
 void autoscaler_memory_record(struct autoscaler_memory *memory, int64_t change, int64_t now_s);

@@ -11,40 +11,14 @@
 #include "controllers/pod_facts.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "schema/groups/autoscaling/scale.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/registry/type_registry.h"
 #include "state/selector_index.h"
 
 static enum err find_target(struct scaling *scaling)
 {
-    const struct doc *reference = GET(&scaling->doc, HorizontalPodAutoscaler.spec.scaleTargetRef);
-    const struct schema_kind *kind = registry_kind_referenced(scaling->input->view,
-        GET_TEXT(reference, CrossVersionObjectReference.apiVersion),
-        GET_TEXT(reference, CrossVersionObjectReference.kind));
-    const struct object *object;
-    struct object_key key;
-
-    scaling->target = doc_null();
-    if (kind == NULL) {
-        return ERR_OK;
-    }
-    key = (struct object_key){.group = bytes_of_string(kind->group),
-        .resource = bytes_of_string(kind->plural),
-        .namespace = scaling->namespace,
-        .name = GET_TEXT(reference, CrossVersionObjectReference.name)};
-    kind = kind->custom != NULL ? registry_kind_of(scaling->input->view, &key) : kind;
-    if (kind == NULL || !scale_is_served(kind)) {
-        return ERR_OK;
-    }
-    TRY(lookup_object(scaling->input, &key, &scaling->target, &object));
-    if (object == NULL) {
-        return ERR_OK;
-    }
-    scaling->target_kind = kind;
-    scaling->current = scale_desired(kind, &scaling->target);
-    return scale_selector(kind, &scaling->target, scaling->input->arena, &scaling->selector);
+    return autoscaler_reference_target(
+        scaling->input->view, &scaling->doc, scaling->input->arena, &scaling->target);
 }
 
 static bool counts(const struct scaling *scaling, const struct object *pod)
@@ -53,7 +27,7 @@ static bool counts(const struct scaling *scaling, const struct object *pod)
 
     if (!bytes_are_equal(lookup_key(pod).namespace, scaling->namespace) ||
         !label_selector_matches_packed(
-            &scaling->selector, object_peek_value(pod, "metadata", "labels"))) {
+            &scaling->target.selector, object_peek_value(pod, "metadata", "labels"))) {
         return false;
     }
     pod_facts_read(pod, &facts);
@@ -67,8 +41,8 @@ static enum err find_pods(struct scaling *scaling)
     const struct object *pod;
     uint32_t capacity = 0;
 
-    selected_pods_init(&pods, scaling->input->view, scaling->namespace, &scaling->selector);
-    while (scaling->selector.count > 0 && (pod = selected_pods_next(&pods)) != NULL) {
+    selected_pods_init(&pods, scaling->input->view, scaling->namespace, &scaling->target.selector);
+    while (scaling->target.selector.count > 0 && (pod = selected_pods_next(&pods)) != NULL) {
         if (!counts(scaling, pod)) {
             continue;
         }
@@ -95,7 +69,7 @@ enum err autoscaler_begin(struct scaling *scaling, const struct reactor_input *i
     }
     scaling->namespace = key.namespace;
     TRY(find_target(scaling));
-    return scaling->target.type == DOC_OBJECT ? find_pods(scaling) : ERR_OK;
+    return scaling->target.object != NULL ? find_pods(scaling) : ERR_OK;
 }
 
 static bool has_same_pods(const struct scaling *scaling, const struct object *autoscaler)
@@ -107,16 +81,15 @@ static bool has_same_pods(const struct scaling *scaling, const struct object *au
 
     if (object_doc_of(autoscaler, builtin_kind(KIND_HORIZONTAL_POD_AUTOSCALER), 0, &arena,
             &other.doc) != ERR_OK ||
-        find_target(&other) != ERR_OK || other.target.type != DOC_OBJECT) {
+        find_target(&other) != ERR_OK || other.target.object == NULL) {
         return false;
     }
-    for (uint32_t i = 0; i < scaling->pods_count && other.selector.count > 0; i++) {
+    for (uint32_t i = 0; i < scaling->pods_count && other.target.selector.count > 0; i++) {
         if (counts(&other, scaling->pods[i])) {
             return true;
         }
     }
-    return bytes_are_equal(GET_TEXT(&other.target, Object.metadata.uid),
-        GET_TEXT(&scaling->target, Object.metadata.uid));
+    return other.target.object == scaling->target.object;
 }
 
 /* A search for other autoscalers of the same pods. */
@@ -172,14 +145,14 @@ static void check_workloads_of(struct duplicates *duplicates, const struct objec
 /* The selectors of custom resources are not indexed, so all of their autoscalers are checked. */
 struct bytes autoscaler_find_duplicate(const struct scaling *scaling)
 {
-    struct duplicates duplicates = {.scaling = scaling, .kind = scaling->target_kind};
+    struct duplicates duplicates = {.scaling = scaling, .kind = scaling->target.kind};
     struct bytes last = bytes_of(NULL, 0);
     struct index_walk walk;
 
-    if (scaling->target_kind == NULL) {
+    if (scaling->target.kind == NULL) {
         return last;
     }
-    check_target(&duplicates, GET_TEXT(&scaling->target, Object.metadata.name));
+    check_target(&duplicates, GET_TEXT(&scaling->target.doc, Object.metadata.name));
     for (uint32_t i = 0; i < scaling->pods_count; i++) {
         struct bytes labels = object_peek_value(scaling->pods[i], "metadata", "labels");
 

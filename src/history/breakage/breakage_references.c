@@ -3,6 +3,7 @@
 #include "history/breakage/breakage_impl.h"
 
 #include "base/text_match.h"
+#include "controllers/autoscaler/autoscaler_reference.h"
 
 void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent)
 {
@@ -364,9 +365,7 @@ static bool has_namesake(struct breakage_state *state, struct bytes key)
 void breakage_check_autoscaler(struct breakage_state *state, const struct object *autoscaler)
 {
     struct doc target = breakage_peek(state, autoscaler, "spec", "scaleTargetRef");
-    const struct schema_kind *kind =
-        schema_kind_typed(GET_TEXT(&target, CrossVersionObjectReference.apiVersion),
-            GET_TEXT(&target, CrossVersionObjectReference.kind));
+    const struct schema_kind *kind = autoscaler_reference_kind(NULL, &target);
     struct bytes key;
 
     if (kind == NULL || !rollback_is_workload(kind)) {

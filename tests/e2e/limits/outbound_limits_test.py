@@ -270,8 +270,14 @@ def metrics_of_an_autoscaler(server):
                     "metric": {"name": "m%d" % number},
                     "target": {"type": "AverageValue", "averageValue": "1"}}}
                     for number in range(1, count + 1)]})])
-        return wait_for(name + " is scaled", lambda: {
-            server.get(CORE + "replicationcontrollers/" + name)["spec"]["replicas"]} - {40})
+
+        def scaled():
+            status = server.get("/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers/"
+                                + name)["status"]
+            known = [one for one in status.get("currentMetrics") or [] if one["type"]]
+            return len(known) >= 64 and {status["desiredReplicas"]}
+
+        return wait_for(name + " has its metrics", scaled)
 
     subprocess.run(["ip", "address", "replace", host, "dev", "lo"], check=True)
     server.launch()

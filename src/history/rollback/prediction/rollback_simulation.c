@@ -9,6 +9,7 @@
 #include "base/list.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "controllers/autoscaler/autoscaler_reference.h"
 #include "controllers/crew.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
@@ -18,7 +19,6 @@
 #include "history/rollback/rollback_impl.h"
 #include "schema/field/field.h"
 #include "state/quota/quota_ledger.h"
-#include "state/registry/type_registry.h"
 #include "state/state.h"
 #include "state/view_owner.h"
 #include "state/view_resource.h"
@@ -197,9 +197,7 @@ static void wake_autoscalers(
         simulation->has_failed |=
             doc_msgpack_decode(object_peek_value(autoscaler, "spec", "scaleTargetRef"), &arena,
                 &target, NULL) == ERR_NO_MEMORY;
-        kind = registry_kind_referenced(simulation->outcome.planned,
-            GET_TEXT(&target, CrossVersionObjectReference.apiVersion),
-            GET_TEXT(&target, CrossVersionObjectReference.kind));
+        kind = autoscaler_reference_kind(simulation->outcome.planned, &target);
         if (kind == NULL) {
             continue;
         }

@@ -14,9 +14,10 @@ static void add_node(struct confinement_check *check, const char *name, unsigned
 {
     struct arena arena = {.size_max = 1 << 16};
     struct tree tree = {.arena = &arena};
+    const struct node_doc_facts facts = {.name = name};
     struct doc node = doc_object();
-    struct doc metadata =
-        node_doc_metadata(&tree, steps != 0 ? &(struct node_doc_children){steps, ""} : NULL);
+    struct doc metadata = node_doc_metadata(
+        &tree, &facts, steps != 0 ? &(struct node_doc_children){steps, ""} : NULL);
 
     tree_set(&tree, &node, "metadata", metadata);
     confinement_check_add(check, bytes_of_string(name), &node);

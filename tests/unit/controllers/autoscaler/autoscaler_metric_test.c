@@ -28,13 +28,7 @@ static void pack(struct buffer *out, const struct doc *metric, const char *answe
     arena_init(&arena, 1 << 20);
     assert_int_equal(doc_json_decode(bytes_of_string(answer), &arena, &doc, NULL), ERR_OK);
     pack_writer_init(&writer, out);
-    pack_write_map(&writer, 2);
-    pack_write_str(&writer, bytes_of_string("taken"));
-    pack_write_uint(&writer, 1);
-    pack_write_str(&writer, bytes_of_string("metrics"));
-    pack_write_array(&writer, 2);
-    pack_write_nil(&writer);
-    autoscaler_metric_write(&writer, metric, &doc);
+    autoscaler_metric_write(&writer, autoscaler_metric_type(metric), &doc);
     assert_int_equal(pack_writer_result(&writer), ERR_OK);
 }
 
@@ -49,8 +43,7 @@ static int64_t count(const char *metric_json, const char *answer, int64_t curren
     AUTO(arena_deinit) struct arena arena = {0};
     struct autoscaler_pod pods[PODS] = {{0}};
     struct bytes name_texts[PODS];
-    struct autoscaler_metric metric = {.place = 1,
-        .pods = pods,
+    struct autoscaler_metric metric = {.pods = pods,
         .names = name_texts,
         .pods_count = (uint32_t)current,
         .ready = current - unready,
@@ -70,7 +63,7 @@ static int64_t count(const char *metric_json, const char *answer, int64_t curren
     assert_int_equal(doc_json_decode(bytes_of_string(metric_json), &arena, &doc, NULL), ERR_OK);
     pack(&values, &doc, answer);
     metric.metric = &doc;
-    metric.values = buffer_bytes(&values);
+    metric.value = buffer_bytes(&values);
     if (autoscaler_metric_count(&metric, &tree, &replicas, &status, &cause) != ERR_OK) {
         (void)snprintf(text, 200, "%.*s", TEXT_OF(doc_bytes(&cause)));
         return -1;
@@ -148,4 +141,25 @@ TEST(a_value_on_target_keeps_the_replicas_while_no_pod_is_ready)
     replicas = count(EXTERNAL("\"value\":\"10\""), ITEMS(VALUE("10")), PODS, text);
     unready = 0;
     assert_int_equal(replicas, PODS);
+}
+
+TEST(the_oldest_timestamp_counts_within_bounds)
+{
+    static const struct {
+        const char *answer;
+        uint64_t taken_ms;
+    } cases[] = {{ITEMS(VALUE("1")), 50000},
+        {ITEMS("{\"timestamp\":\"1970-01-01T00:00:47Z\"},{\"timestamp\":\"1970-01-01T00:00:49Z\"}"),
+            47000},
+        {ITEMS("{\"timestamp\":\"1970-01-01T00:00:01Z\"}"), 35000},
+        {ITEMS("{\"timestamp\":\"2999-01-01T00:00:00Z\"}"), 50000}};
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct doc doc;
+
+        assert_int_equal(
+            doc_json_decode(bytes_of_string(cases[i].answer), &arena, &doc, NULL), ERR_OK);
+        assert_int_equal(autoscaler_metric_time(&doc, 50000), cases[i].taken_ms);
+    }
 }

@@ -68,6 +68,9 @@ static void put_autoscaler(const char *target, const char *metrics)
 
 #define HALF                                                                                       \
     "{type: Resource, resource: {name: cpu, target: {type: Utilization, averageUtilization: 50}}}"
+#define HALF_OF_C                                                                                  \
+    "{type: ContainerResource, containerResource: {name: cpu, container: c, "                      \
+    "target: {type: Utilization, averageUtilization: 50}}}"
 
 /* Create pods that each use `millis` millicores in their container "c". */
 static void put_pods(int count, uint64_t millis)
@@ -121,7 +124,7 @@ TEST_WITH(high_usage_scales_up, setup, teardown)
     assert_text("horizontalpodautoscalers", "status.desiredReplicas", "4");
     assert_text("horizontalpodautoscalers",
         "status.currentMetrics.0.resource.current.averageUtilization", "80");
-    assert_text("horizontalpodautoscalers", "status.conditions.0.reason", "ReadyForNewScale");
+    assert_text("horizontalpodautoscalers", "status.conditions.0.reason", "SucceededRescale");
     assert_text("horizontalpodautoscalers", "status.conditions.1.status", "True");
 }
 
@@ -199,58 +202,29 @@ TEST_WITH(scaling_and_metric_failures_are_reported, setup, teardown)
     crew_rig_wait(&rig, 10000);
     assert_text(
         "horizontalpodautoscalers", "status.conditions.1.reason", "FailedGetResourceMetric");
-    put_autoscaler("web", "{type: Pods, pods: {metric: {name: hits}, target: {type: AverageValue, "
-                          "averageValue: 10}}}");
-    crew_rig_wait(&rig, 20000);
-    assert_text("horizontalpodautoscalers", "status.conditions.1.reason", "FailedGetPodsMetric");
-    assert_text("horizontalpodautoscalers", "status.conditions.1.message",
-        "the HPA was unable to compute the replica count: unable to get pods metric hits: "
-        "no metrics returned yet");
+    put_autoscaler("web", HALF_OF_C);
+    assert_text("horizontalpodautoscalers", "status.conditions.1.reason",
+        "FailedGetContainerResourceMetric");
 }
 
-/* Report the queue length, which is the HPA's external metric. */
-static void put_queue(int length)
+TEST_WITH(usage_from_before_a_scaling_is_not_applied_again, setup, teardown)
 {
-    AUTO(buffer_deinit) struct buffer figures = {.size_max = 4096};
-    AUTO(buffer_deinit) struct buffer text = {.size_max = 4096};
-    struct pack_writer writer;
-    char yaml[512];
-
-    pack_writer_init(&writer, &figures);
-    pack_write_map(&writer, 2);
-    pack_write_str(&writer, bytes_of_string("taken"));
-    pack_write_uint(&writer, rig.now_ms);
-    pack_write_str(&writer, bytes_of_string("metrics"));
-    pack_write_array(&writer, 1);
-    pack_write_int(&writer, length * 1000);
-    assert_int_equal(pack_writer_result(&writer), ERR_OK);
-    assert_int_equal(base64_encode(buffer_bytes(&figures), &text), ERR_OK);
-    (void)snprintf(yaml, sizeof yaml,
-        "{apiVersion: reckon.dev/v1, kind: Measurement, metadata: {name: autoscaler-22222222-2222-"
-        "4222-8222-222222222222}, status: {figures: \"%.*s\"}}",
-        (int)text.size, (const char *)text.base);
-    crew_rig_put(&rig, yaml);
-    crew_rig_wait(&rig, 6000);
-}
-
-TEST_WITH(an_empty_queue_scales_to_zero, setup, teardown)
-{
-    put_target(1);
+    put_target(5);
+    put_pods(5, 30);
     crew_rig_put(&rig,
-        "{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web, uid: "
-        "22222222-2222-4222-8222-222222222222}, spec: {minReplicas: 0, maxReplicas: 5, "
-        "scaleTargetRef: {apiVersion: apps/v1, kind: ReplicaSet, name: web}, behavior: {scaleDown: "
-        "{stabilizationWindowSeconds: 0}}, metrics: [{type: External, external: {metric: {name: "
-        "queue}, target: {type: AverageValue, averageValue: \"10\"}}}]}}");
-    put_queue(0);
-    assert_text("replicasets", "spec.replicas", "0");
-    put_queue(25);
+        "{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: web}, spec: "
+        "{maxReplicas: 5, scaleTargetRef: {apiVersion: apps/v1, kind: ReplicaSet, name: web}, "
+        "behavior: {scaleDown: {stabilizationWindowSeconds: 0}}, metrics: [" HALF "]}}");
+    crew_rig_settle(&rig);
     assert_text("replicasets", "spec.replicas", "3");
-    assert_text("horizontalpodautoscalers", "status.conditions.1.reason", "ValidMetricFound");
-    crew_rig_wait(&rig, 120000); /* A stale metric causes no scale-down. */
+    crew_rig_drop(&rig, "pods", "web-3");
+    crew_rig_drop(&rig, "pods", "web-4");
+    crew_rig_wait(&rig, 5000);
+    put_pods(3, 32); /* Half of this window is before the scaling. */
+    crew_rig_wait(&rig, 20000);
     assert_text("replicasets", "spec.replicas", "3");
-    assert_text(
-        "horizontalpodautoscalers", "status.conditions.1.reason", "FailedGetExternalMetric");
+    crew_rig_wait(&rig, 10000); /* By now, only a node's clock can explain the old time. */
+    assert_text("replicasets", "spec.replicas", "2");
 }
 
 TEST_WITH(startup_usage_is_ignored, setup, teardown)
@@ -293,9 +267,6 @@ TEST_WITH(the_history_of_an_earlier_release_moves_into_the_status, setup, teardo
     assert_null(doc_lookup(&doc, "metadata.annotations"));
 }
 
-#define HALF_OF_C                                                                                  \
-    "{type: ContainerResource, containerResource: {name: cpu, container: c, "                      \
-    "target: {type: Utilization, averageUtilization: 50}}}"
 #define SIDECAR                                                                                    \
     "initContainers: [{name: once, image: i}, "                                                    \
     "{name: c, image: i, restartPolicy: Always, " CPU("100m") "}], "

@@ -661,7 +661,7 @@ TEST_WITH(a_claim_without_a_pod_needs_its_class, setup, teardown)
 
 TEST_WITH(a_new_autoscaler_needs_its_target, setup, teardown)
 {
-#define TARGET "spec: {scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: cart}}"
+#define TARGET "spec: {scaleTargetRef: {apiVersion: apps/v1beta2, kind: Deployment, name: cart}}"
     begin_change();
     put("autoscaling", "horizontalpodautoscalers", "shop", "cart", TARGET);
     expect_uncertain("MissingObject");

@@ -73,7 +73,7 @@ TEST_WITH(
     rollback_rig_delete("statefulsets/db");
     rollback_rig_create("horizontalpodautoscalers/a",
         "spec: {maxReplicas: 1, scaleTargetRef: {apiVersion: "
-        "apps/v1, kind: StatefulSet, name: db}}");
+        "apps/v1beta2, kind: StatefulSet, name: db}}");
     rollback_rig_ask(DB, 409);
     assert_true(rollback_rig_says("persistentvolumeclaim/d-db-1"));
 }

@@ -4,8 +4,8 @@
  *
  * Thread   any: a pure function.
  */
-#ifndef SERVER_METRIC_QUERY_H
-#define SERVER_METRIC_QUERY_H
+#ifndef SERVER_AUTOSCALER_METRIC_QUERY_H
+#define SERVER_AUTOSCALER_METRIC_QUERY_H
 
 #include "schema/label_selector.h"
 #include "schema/tree.h"

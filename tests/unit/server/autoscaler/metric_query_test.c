@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/metric_query.h"
+#include "server/autoscaler/metric_query.h"
 
 #include "base/auto.h"
 #include "base/doc_json.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "server/metric_query.h"
+#include "server/autoscaler/metric_query.h"
 
 #include <stdio.h>
 
@@ -7,11 +7,11 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "controllers/autoscaler/autoscaler_metric.h"
+#include "controllers/autoscaler/autoscaler_reference.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 #include "schema/schema.h"
-#include "state/registry/type_registry.h"
 
 enum { PATH_MAX_SIZE = 64 << 10, SELECTOR_MAX = 32 << 10, NAME_MAX_SIZE = 64 };
 
@@ -84,9 +84,7 @@ static void add_selector(struct path *path, const char *name, const struct label
 static void add_object(const struct view *view, struct path *path, struct bytes namespace,
     const struct doc *described, struct arena *arena)
 {
-    const struct schema_kind *kind =
-        registry_kind_referenced(view, GET_TEXT(described, CrossVersionObjectReference.apiVersion),
-            GET_TEXT(described, CrossVersionObjectReference.kind));
+    const struct schema_kind *kind = autoscaler_reference_kind(view, described);
     struct bytes name = GET_TEXT(described, CrossVersionObjectReference.name);
 
     if (kind == NULL || kind->plural[0] == '\0') {
