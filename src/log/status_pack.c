@@ -6,7 +6,8 @@
 /* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA, 0.5.0
  * FIELDS_AUDIT, 0.6.0 FIELDS_REPAIR, 0.7.0 FIELDS_HEALTH. */
 enum {
-    FIELDS = 42,
+    FIELDS = 47,
+    FIELDS_RESERVE = 42,
     FIELDS_HISTORY = 41,
     FIELDS_CONTROLLERS = 36,
     FIELDS_HEALTH = 33,
@@ -144,6 +145,11 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     pack_write_uint(&writer, record->history.retention_bytes);
     pack_write_bool(&writer, record->history.is_cut_by_size);
     pack_write_bool(&writer, record->has_reserve);
+    pack_write_uint(&writer, record->backup.gaps.count);
+    pack_write_uint(&writer, record->backup.gaps.first_revision);
+    pack_write_uint(&writer, record->backup.gaps.last_revision);
+    pack_write_uint(&writer, record->backup.gaps.from_ms);
+    pack_write_uint(&writer, record->backup.gaps.to_ms);
     return pack_writer_result(&writer);
 }
 
@@ -296,9 +302,17 @@ static uint32_t read_additions(
         record->history.retention_bytes = read_number(reader);
         record->history.is_cut_by_size = pack_read_bool(reader);
     }
+    if (count >= FIELDS_RESERVE) {
+        known = FIELDS_RESERVE;
+        record->has_reserve = pack_read_bool(reader);
+    }
     if (count >= FIELDS) {
         known = FIELDS;
-        record->has_reserve = pack_read_bool(reader);
+        record->backup.gaps.count = read_number(reader);
+        record->backup.gaps.first_revision = read_number(reader);
+        record->backup.gaps.last_revision = read_number(reader);
+        record->backup.gaps.from_ms = read_number(reader);
+        record->backup.gaps.to_ms = read_number(reader);
     }
     return known;
 }

@@ -33,11 +33,19 @@ enum status_backup_state {
     STATUS_BACKUP_FAILING
 };
 
+/* The periods within the backup's retention that it cannot restore. Since version 0.10.0. */
+struct status_backup_gaps {
+    uint64_t count;
+    uint64_t first_revision, last_revision; /* What the newest one lacks. */
+    uint64_t from_ms, to_ms;                /* The restorable points around it. */
+};
+
 struct status_backup {
     enum status_backup_state state;
     uint64_t index;  /* The last entry at the destination; 0: unknown. */
     uint64_t age_ms; /* Of the oldest write that cannot be restored; 0: there is none. */
     char error[ERROR_TEXT_MAX];
+    struct status_backup_gaps gaps;
 };
 
 #define STATUS_FAILURE_MAX 256

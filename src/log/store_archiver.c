@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/store_archiver.h"
 #include "log/repair/scrubber.h"
+#include "log/retention/backup_hold.h"
 #include "log/retention/entry_age.h"
 #include "log/retention/expiry.h"
 #include "log/retention/running_time.h"
@@ -491,6 +492,13 @@ static uint64_t wall_age(const struct store *store, uint64_t wall_ms, uint64_t a
            running_time_cutoff(store->options.clock, env_now_ms(store->env), wall_ms, age_ms);
 }
 
+static uint64_t earliest_hold(const struct store_retention *retention)
+{
+    const uint64_t one = retention->hold, other = retention->backup_hold;
+
+    return one == 0 || (other != 0 && other < one) ? other : one;
+}
+
 struct store_archiver_bounds store_retention_bounds(const struct store *store)
 {
     const uint64_t wall_ms = env_wall_ms(store->env), retention_ms = store->options.retention_ms;
@@ -503,7 +511,7 @@ struct store_archiver_bounds store_retention_bounds(const struct store *store)
         .now_ms = wall_ms,
         .age_ms = wall_age(store, wall_ms, retention_ms),
         .bytes_max = store->options.retention_bytes,
-        .hold = lacks_space ? 0 : store->retention.hold,
+        .hold = lacks_space ? 0 : earliest_hold(&store->retention),
         .is_replayable = store->options.is_replayable && !lacks_space,
         .retention_ms = retention_ms,
         .overdue_ms = wall_age(store, wall_ms, retention_ms + grace_ms)};
@@ -527,6 +535,11 @@ void store_retain(struct store *store)
 void store_hold(struct store *store, uint64_t index)
 {
     store->retention.hold = index;
+}
+
+void store_hold_for_backup(struct store *store, uint64_t index)
+{
+    store->retention.backup_hold = index;
 }
 
 void store_retention_expired(void *data)

@@ -68,7 +68,8 @@ struct store_retention {
     struct env_timer *timer;
     struct env_job job;
     bool is_under_way;
-    uint64_t hold; /* As store_hold(). */
+    uint64_t hold;        /* As store_hold(). */
+    uint64_t backup_hold; /* As store_hold_for_backup(). */
     struct store_archiver_bounds bounds;
     bool is_more; /* Result. */
     enum err result;

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "log/archive_lmdb.h"
 #include "log/members.h"
+#include "log/retention/backup_hold.h"
 #include "server/adopt/adopted_keys.h"
 #include "server/data_dir.h"
 #include "server/repair/cluster_traces.h"
@@ -215,6 +216,9 @@ static enum err open_store(struct server *server, struct error *error)
     TRY(store_open(server->env, &options, &server->store, &server->start, error));
     if (server->options.audit != NULL) {
         store_hold(server->store, 1); /* Suspend retention until the audit cursors are known. */
+    }
+    if (server->options.backup != NULL) {
+        store_hold_for_backup(server->store, 1); /* The same until the backup's lag is known. */
     }
     data_dir_clean(server->env, server->options.dir);
     return address_book_load(&server->saved, server->env, server->options.dir, error);

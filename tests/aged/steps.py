@@ -137,7 +137,7 @@ def retention(run):
 
     cluster, record = run.cluster, run.record
     prepare_cut(run)
-    cluster.wait_for_last_index("backup_index", any)  # Retention would not wait for it.
+    cluster.wait_for_last_index("backup_index", any)  # Only a recorded lag holds followers.
     cluster.retention_mib = 1
     cluster.restart(cluster.servers, *FREQUENT_BACKUPS)
     write_raft_snapshots(run)

@@ -73,7 +73,6 @@ def trim_log(group, revision, backup):
         fill()
     wait_for("a historical snapshot follows revision %d" % revision, lambda: fill() and any(
         one.revision > revision for one in archive_file.snapshots(group.data(1))))
-    wait_until_shipped(group, 1)  # Retention would not wait for the backup.
     restart(*RETENTION, "--backup-snapshot-interval", "4s")
     wait_for("retention drops revision %d" % revision,
              lambda: fill() and read_at(group, 1, revision) == 410)

@@ -110,6 +110,15 @@ static void introduce(struct visit *visit, bool is_registrar)
         protobuf_put_bytes(&writer, 2, bytes_of_string(access(more, F_OK) == 0 ? "r 1" : "r1"));
         protobuf_put_bytes(&writer, 1, bytes_of_string("paper/rack"));
         protobuf_put_head(&writer, 1, writer.size);
+        (void)snprintf(more, sizeof more, "%s/labels", visit->folder);
+        for (int i = 0; i < 16 && access(more, F_OK) == 0; i++) {
+            const size_t before = writer.size;
+            const char key[] = {(char)('a' + i), '\0'};
+
+            protobuf_put_bytes(&writer, 2, bytes_of_string("v"));
+            protobuf_put_bytes(&writer, 1, bytes_of_string(key));
+            protobuf_put_head(&writer, 1, writer.size - before);
+        }
         protobuf_put_head(&writer, 3, writer.size);
         (void)snprintf(more, sizeof more, "%s/more", visit->folder);
         protobuf_put_integer(&writer, 2, access(more, F_OK) == 0 ? 6 : 5);

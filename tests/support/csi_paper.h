@@ -4,7 +4,7 @@
  * publishes. Staging the volume "unknown" fails, and so does any call without a grpc-timeout.
  *
  * It reports a limit of 5 volumes per node, or 6 if the directory "more" exists. If "nonsense"
- * exists, it reports a topology that is not a valid label.
+ * exists, it reports a topology that is not a valid label, and if "labels" exists, 17 labels.
  *
  * Owner    the test; start/stop.
  */

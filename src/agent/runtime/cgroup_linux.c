@@ -134,9 +134,14 @@ static enum err find_mounts(struct cgroup *cgroup, struct error *error)
 
 enum err cgroup_create(const char *parent, struct cgroup **out_cgroup, struct error *error)
 {
-    struct cgroup *cgroup = calloc(1, sizeof *cgroup);
+    struct cgroup *cgroup;
     enum err err;
 
+    if (strlen(parent) >= sizeof cgroup->parent) {
+        return error_set(error, ERR_INVALID, "--cgroup-parent: the limit is %zu bytes",
+            sizeof cgroup->parent - 1);
+    }
+    cgroup = calloc(1, sizeof *cgroup);
     if (cgroup == NULL) {
         return error_set(error, ERR_NO_MEMORY, "cgroups: out of memory");
     }

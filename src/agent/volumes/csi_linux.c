@@ -183,7 +183,11 @@ enum err csi_check(const struct csi_kept *volume, struct error *error)
     if (!is_name(volume->driver) || !is_name(volume->name) || volume->handle == NULL) {
         return error_set(error, ERR_INVALID, "the volume has no valid driver or volumeHandle");
     }
-    if (strchr(volume->handle, '\n') != NULL || strlen(volume->handle) >= CSI_RECORD_LINE_MAX - 1) {
+    if (strlen(volume->handle) > CSI_RECORD_LINE_MAX - 2) {
+        return error_set(
+            error, ERR_INVALID, "the volumeHandle has more than %d bytes", CSI_RECORD_LINE_MAX - 2);
+    }
+    if (strchr(volume->handle, '\n') != NULL) {
         return error_set(error, ERR_INVALID, "the volumeHandle is not a single line of text");
     }
     return ERR_OK;

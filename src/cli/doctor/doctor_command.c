@@ -196,6 +196,9 @@ static void check_backup(
         backup_status_describe(&record->backup, &finding);
         print_finding(report, &finding);
     }
+    if (backup_status_describe_gaps(&record->backup.gaps, &finding)) {
+        print_finding(report, &finding);
+    }
 }
 
 static void check_witness(const struct status_witness *witness, struct report *report)

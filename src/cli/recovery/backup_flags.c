@@ -7,7 +7,7 @@
 #include "base/try.h"
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
-#define RETENTION_MS_DEFAULT (365 * DAY_MS)
+#define RETENTION_MS_DEFAULT (400 * DAY_MS)
 
 enum { AGE_SIZE = 32 };
 

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/timestamp.h"
 #include "cli/access/leader_status.h"
 
 enum { AGE_WARNING_MS = 10000 };
@@ -49,4 +50,29 @@ void backup_status_describe(const struct status_backup *status, struct doctor_fi
         snprintf(finding.next, sizeof finding.next, "journalctl -u reckon-server -g backup");
     }
     *out_finding = finding;
+}
+
+bool backup_status_describe_gaps(
+    const struct status_backup_gaps *gaps, struct doctor_finding *out_finding)
+{
+    struct doctor_finding finding = {
+        .name = "backup", .state = DOCTOR_WARNING, .next = "reckon backup list DESTINATION"};
+    char from[TIMESTAMP_SIZE + 1] = "?", to[TIMESTAMP_SIZE + 1] = "?", count[64] = "a gap:";
+
+    if (gaps->count == 0) {
+        return false;
+    }
+    if (gaps->from_ms < TIMESTAMP_MS_MAX && gaps->to_ms < TIMESTAMP_MS_MAX) {
+        timestamp_write(gaps->from_ms, from);
+        timestamp_write(gaps->to_ms, to);
+    }
+    if (gaps->count > 1) {
+        (void)snprintf(count, sizeof count, "%" PRIu64 " gaps; in the newest,", gaps->count);
+    }
+    (void)snprintf(finding.text, sizeof finding.text,
+        "the backup has %s the history of revisions %" PRIu64 " to %" PRIu64
+        " is missing, between %s and %s",
+        count, gaps->first_revision, gaps->last_revision, from, to);
+    *out_finding = finding;
+    return true;
 }

@@ -16,4 +16,8 @@ void backup_status_ask_leader(const struct console *console, struct status_recor
 /* Describe a backup that is configured. */
 void backup_status_describe(const struct status_backup *status, struct doctor_finding *out_finding);
 
+/* Describe the periods that the backup cannot restore. Returns false if it has none. */
+bool backup_status_describe_gaps(
+    const struct status_backup_gaps *gaps, struct doctor_finding *out_finding);
+
 #endif

@@ -314,7 +314,11 @@ enum err backup_lag_encode(const struct backup_lag *lag, struct buffer *out)
     struct pack_writer writer;
 
     pack_writer_init(&writer, out);
-    pack_write_map(&writer, 2);
+    pack_write_map(&writer, lag->shipped != 0 ? 3 : 2);
+    if (lag->shipped != 0) {
+        pack_write_str(&writer, bytes_of_string("shipped"));
+        pack_write_uint(&writer, lag->shipped);
+    }
     pack_write_str(&writer, bytes_of_string("since"));
     pack_write_uint(&writer, lag->since_ms);
     pack_write_str(&writer, bytes_of_string("timeline"));
@@ -341,6 +345,9 @@ enum err backup_lag_decode(struct bytes body, struct backup_lag *out_lag)
     if (!read_member(body, "since", &lag.since_ms) ||
         !read_member(body, "timeline", &lag.timeline)) {
         return ERR_MALFORMED;
+    }
+    if (!read_member(body, "shipped", &lag.shipped)) {
+        lag.shipped = 0;
     }
     *out_lag = lag;
     return ERR_OK;

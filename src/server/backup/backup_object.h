@@ -118,6 +118,7 @@ MUST_USE enum err backup_timeline_decode(struct bytes body, struct backup_name *
 struct backup_lag {
     uint64_t timeline;
     uint64_t since_ms;
+    uint64_t shipped; /* The backup has the log up to this entry; 0: unknown. */
 };
 
 MUST_USE enum err backup_lag_encode(const struct backup_lag *lag, struct buffer *out);

@@ -8,6 +8,7 @@
 #include "base/trace.h"
 #include "base/try.h"
 #include "history/audit/audit_event.h"
+#include "log/retention/backup_hold.h"
 #include "server/backup/backup_destination.h"
 #include "server/backup/backup_shipper_impl.h"
 
@@ -56,19 +57,45 @@ static uint64_t behind_since_ms(const struct backup_shipper *shipper)
                : shipper->behind_ms;
 }
 
-/* Keep the backup's lag in the replicated state, so that a new leader knows it even if the
- * destination is unreachable. */
+/* Zeros if `record` is NULL, or not the lag of the current timeline. */
+static struct backup_lag read_lag(const struct backup_shipper *shipper, const struct object *record)
+{
+    struct backup_lag lag;
+
+    return record != NULL && backup_lag_decode(object_body(record), &lag) == ERR_OK &&
+                   lag.timeline == shipper->timeline.timeline
+               ? lag
+               : (struct backup_lag){0};
+}
+
+/* Any server may become the leader that has to ship the entries. Without a recorded lag, a follower
+ * keeps nothing for the backup, which is then at most LAG_MS behind. */
+static void hold_retention(
+    const struct backup_shipper *shipper, const struct replica_status *status)
+{
+    const struct object *record = record_writer_find(&shipper->writer, AUDIT_BACKUP_LAGS, LAG_NAME);
+    struct store *store = shipper->options.store;
+
+    if (shipper->is_resumed) {
+        store_hold_for_backup(store, shipper->shipped + 1);
+    } else if (record != NULL || status->role == REPLICA_LEADER || status->leader_id == 0) {
+        store_hold_for_backup(store, read_lag(shipper, record).shipped + 1);
+    } else {
+        store_hold_for_backup(store, 0);
+    }
+}
+
+/* Keep the backup's lag in the replicated state, so that followers keep the entries, and a new
+ * leader knows it even if the destination is unreachable. */
 static void share_lag(struct backup_shipper *shipper)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = BACKUP_NAME_SIZE};
     const struct object *record = record_writer_find(&shipper->writer, AUDIT_BACKUP_LAGS, LAG_NAME);
-    struct backup_lag stored = {0}, lag = {.timeline = shipper->timeline.timeline};
-    bool is_lagging;
+    const struct backup_lag stored = read_lag(shipper, record);
+    struct backup_lag lag = {.timeline = shipper->timeline.timeline,
+        .shipped = shipper->is_resumed ? shipper->shipped : stored.shipped};
+    bool is_lagging, has_changed;
 
-    if (record == NULL || backup_lag_decode(object_body(record), &stored) != ERR_OK ||
-        stored.timeline != lag.timeline) {
-        stored.since_ms = 0;
-    }
     if (!shipper->is_resumed && stored.since_ms != 0 && stored.since_ms < shipper->behind_ms) {
         shipper->behind_ms = shipper->unusable_ms = stored.since_ms;
     }
@@ -76,14 +103,14 @@ static void share_lag(struct backup_shipper *shipper)
     is_lagging =
         lag.since_ms != 0 && (shipper->log.task.failure.code != ERR_OK ||
                                  lag.since_ms + LAG_MS < env_wall_ms(shipper->options.env));
+    has_changed = lag.since_ms < stored.since_ms || lag.since_ms > stored.since_ms + LAG_STEP_MS ||
+                  lag.shipped < stored.shipped;
     if (shipper->writer.is_busy) {
         return;
     }
     if (!is_lagging && record != NULL && shipper->is_resumed) {
         record_writer_delete(&shipper->writer, record);
-    } else if (is_lagging &&
-               (lag.since_ms < stored.since_ms || lag.since_ms > stored.since_ms + LAG_STEP_MS) &&
-               backup_lag_encode(&lag, &body) == ERR_OK) {
+    } else if (is_lagging && has_changed && backup_lag_encode(&lag, &body) == ERR_OK) {
         record_writer_put(&shipper->writer, AUDIT_BACKUP_LAGS, LAG_NAME, buffer_bytes(&body));
     }
 }
@@ -104,6 +131,7 @@ static void on_timer_expired(void *data)
         }
         reset(shipper, term, &timeline);
     }
+    hold_retention(shipper, &status);
     if (term == 0) {
         return;
     }
@@ -200,6 +228,7 @@ struct status_backup backup_shipper_status(const struct backup_shipper *shipper)
     }
     status.index = shipper->unusable_ms == 0 ? shipper->shipped : 0;
     status.age_ms = since_ms != 0 && now_ms > since_ms ? now_ms - since_ms : 0;
+    status.gaps = shipper->gaps;
     snprintf(status.error, sizeof status.error, "%s", failure->text);
     return status;
 }

@@ -4,7 +4,8 @@
  * (docs/internals/decisions/0160-continuous-backup.md).
  *
  * The position is not stored: a new leader lists the destination, checks that its newest entry is
- * one of this log, and continues from there.
+ * one of this log, and continues from there. On every server, the shipper keeps retention from
+ * dropping entries that the backup lacks.
  *
  * Owner    create/close/destroy; closed before the replica, destroyed after the store.
  * Thread   loop thread; the log and the snapshots each have a worker for the destination.

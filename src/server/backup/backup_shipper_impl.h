@@ -39,6 +39,7 @@ struct backup_log {
     uint64_t stored;           /* The last entry in an uploaded segment. */
     uint64_t newest_timeline;
     uint64_t after_gap; /* Where the uploaded log ends, if a gap before that is being filled. */
+    uint64_t skipped;   /* An entry after the last gap that could not be filled, or 0. */
     bool is_fenced;     /* A later timeline of this same cluster has closed this one. */
     bool lacks_base;    /* The destination has no snapshot to replay the retained log from. */
     struct backup_name segment;        /* The newest uploaded segment. */
@@ -75,6 +76,7 @@ struct backup_snapshots {
     uint64_t expected;    /* The entry that must be restorable before retention deletes anything. */
     uint64_t cutoff_ms;   /* Retention keeps every point since then. */
     bool is_intact;       /* The entry `expected` can be restored. */
+    struct status_backup_gaps gaps; /* Before that entry. */
 };
 
 struct backup_shipper {
@@ -95,7 +97,8 @@ struct backup_shipper {
     uint64_t snapshot_wanted;    /* A snapshot at or after this entry is due. */
     /* The uploaded log is unusable without a snapshot at or after this entry. */
     uint64_t snapshot_needed;
-    uint64_t unusable_ms; /* Wall time since which the backup is unusable, or 0. */
+    uint64_t unusable_ms;           /* Wall time since which the backup is unusable, or 0. */
+    struct status_backup_gaps gaps; /* As of the last retention run. */
     struct backup_log log;
     struct backup_snapshots snapshots;
 };

@@ -209,7 +209,7 @@ static void skip_gap(struct backup_shipper *shipper)
 
     shipper->log.task.is_busy = false;
     if (shipper->log.after_gap != 0) {
-        shipper->shipped = shipper->log.stored = shipper->log.after_gap;
+        shipper->shipped = shipper->log.stored = shipper->log.skipped = shipper->log.after_gap;
         shipper->behind_ms = shipper->shipped < applied ? shipper->behind_ms : 0;
         shipper->log.after_gap = 0;
         seek(shipper, shipper->shipped + 1);
@@ -224,7 +224,7 @@ static void skip_gap(struct backup_shipper *shipper)
         "entries %" PRIu64 " to %" PRIu64 " will not be in the backup, because this server no "
         "longer has all of them; it continues with a snapshot",
         shipper->log.cursor.index, applied - 1);
-    shipper->snapshot_wanted = shipper->snapshot_needed = applied;
+    shipper->snapshot_wanted = shipper->snapshot_needed = shipper->log.skipped = applied;
     seek(shipper, applied);
 }
 

@@ -307,6 +307,25 @@ static enum err remove_unfinished(
     return ERR_OK;
 }
 
+/* The log upload may still fill a gap that it has not passed. */
+static void find_gaps(struct backup_snapshots *snapshots, const struct backup_history *history)
+{
+    struct backup_range range = {0};
+    struct backup_name end = {0};
+
+    snapshots->gaps = (struct status_backup_gaps){0};
+    while (backup_history_next(history, &range) && range.base.index <= snapshots->expected) {
+        if (end.index != 0 && range.base.time_ms > snapshots->cutoff_ms) {
+            snapshots->gaps = (struct status_backup_gaps){.count = snapshots->gaps.count + 1,
+                .first_revision = end.revision + 1,
+                .last_revision = range.base.revision,
+                .from_ms = end.time_ms,
+                .to_ms = range.base.time_ms};
+        }
+        end = range.end;
+    }
+}
+
 /* Nothing that a restore can use is deleted unless the newest entry can be restored. */
 static void clean_up(struct env_job *job)
 {
@@ -328,6 +347,7 @@ static void clean_up(struct env_job *job)
         range.end.index >= snapshots->expected &&
         backup_catalog_has_parts(&catalog, backup_history_snapshot(&history, NULL));
     if (snapshots->is_intact) {
+        find_gaps(snapshots, &history);
         err = backup_catalog_expire(
             &catalog, timeline, snapshots->cutoff_ms, now_ms, on_name_expired, snapshots);
     }
@@ -346,6 +366,7 @@ static void on_cleaned_up(struct env_job *job)
     }
     snapshots->cleaned_ms = env_now_ms(shipper->options.env);
     snapshots->cleanup_ms = snapshots->cleaned_ms + delay_ms;
+    shipper->gaps = snapshots->gaps;
     if (backup_task_finish(shipper, &snapshots->task, result) && !snapshots->is_intact) {
         trace(TRACE_ERROR, "backup", "objects are missing from %s; uploading them again",
             snapshots->task.store->options.url);
@@ -444,6 +465,12 @@ void backup_snapshots_step(struct backup_shipper *shipper, const struct replica_
         (shipper->snapshot_index == 0 || env_now_ms(env) < snapshots->cleanup_ms ||
             snapshots->task.failure.code != ERR_OK)) {
         shipper->snapshot_wanted = status->applied_index;
+    }
+    /* A retention run finds the gap, once the backup has the log and a snapshot after it. */
+    if (shipper->log.skipped != 0 && shipper->shipped >= shipper->log.skipped &&
+        shipper->shipped >= shipper->snapshot_index &&
+        shipper->snapshot_needed <= shipper->snapshot_index) {
+        shipper->log.skipped = snapshots->cleanup_ms = 0;
     }
     if (is_room_wanted(shipper)) {
         start_making_room(shipper, status->applied_index);

@@ -84,7 +84,7 @@ static struct bytes text_or_none(const char *text)
 }
 
 /* Also reads the CA. The credentials are valid until the next call. */
-static enum err read_credentials(
+static enum err load_credentials(
     struct s3 *s3, struct s3_credentials *out_credentials, struct error *error)
 {
     const struct backup_store_options *options = &s3->store.options;
@@ -123,6 +123,17 @@ static enum err read_credentials(
         error_prefix(error, "--backup-s3-credentials");
     }
     return err == ERR_OK ? ERR_OK : ERR_INVALID;
+}
+
+static enum err read_credentials(
+    struct s3 *s3, struct s3_credentials *out_credentials, struct error *error)
+{
+    TRY(load_credentials(s3, out_credentials, error));
+    if (out_credentials->session_token.size > S3_TEXT_MAX) {
+        return error_set(
+            error, ERR_INVALID, "the S3 session token has more than %d bytes", S3_TEXT_MAX);
+    }
+    return ERR_OK;
 }
 
 static bool is_stopped(const struct s3 *s3)

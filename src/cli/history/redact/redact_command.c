@@ -633,9 +633,17 @@ enum exit_code run_redact(const struct arguments *arguments)
         fprintf(stderr, "reckon redact: %s\n", redacting->error.text);
         return EXIT_CODE_USAGE;
     }
-    if ((!is_custom && open_log(redacting, arguments, false) != ERR_OK) ||
-        redact(redacting, arguments, to) != ERR_OK) {
+    if (!is_custom && open_log(redacting, arguments, false) != ERR_OK) {
         return console_fail(&redacting->console, "redact", &redacting->error);
     }
-    return EXIT_CODE_OK;
+    err = redact(redacting, arguments, to);
+    if (redacting->backup.skipped != NULL) {
+        (void)fflush(stdout);
+        fprintf(stderr,
+            "Warning: the continuous backup was not searched, and may have the values even if the "
+            "servers do not. %s\n",
+            redacting->backup.skipped);
+    }
+    return err == ERR_OK ? EXIT_CODE_OK
+                         : console_fail(&redacting->console, "redact", &redacting->error);
 }

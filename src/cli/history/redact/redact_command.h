@@ -63,6 +63,7 @@ struct redact_backup {
     struct seal_key *key;
     struct backup_catalog catalog;
     struct error failure; /* Why the backup is not completely redacted. */
+    const char *skipped;  /* How to search a backup that was not opened, or NULL. */
 };
 
 /* Open the backup of --backup-to or of the server, and select the object's values in it. A failure

@@ -225,9 +225,17 @@ void redact_backup_open(
     struct status_record status;
     struct error error = {0};
 
-    if (arguments->data == NULL || !redaction->options.has_replacements ||
-        (arguments->backup_to == NULL && console_status(console, &status, &error) == ERR_OK &&
-            status.backup.state == STATUS_BACKUP_NONE)) {
+    if (arguments->backup_to == NULL && console_status(console, &status, &error) == ERR_OK &&
+        status.backup.state == STATUS_BACKUP_NONE) {
+        return;
+    }
+    if (!redaction->options.has_replacements) {
+        backup->skipped = "Upgrade all servers, and repeat this command on one of them.";
+        return;
+    }
+    if (arguments->data == NULL) {
+        backup->skipped = "Only a server has its key: repeat this command there, with --data DIR "
+                          "instead of a kubeconfig.";
         return;
     }
     note_result(backup, open_store(backup, console, &error), &error);

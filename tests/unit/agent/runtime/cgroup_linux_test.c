@@ -113,9 +113,23 @@ static void best_effort_pods_share_the_lowest_cpu_weight(void **cmocka_state)
     assert_false(cgroup_has(cgroup, path));
 }
 
+static void a_parent_that_does_not_fit_is_refused(void **cmocka_state)
+{
+    struct cgroup *cgroup = NULL;
+    struct error error = {0};
+    char parent[257] = "";
+    (void)cmocka_state;
+
+    memset(parent, 'p', 256);
+    assert_int_equal(cgroup_create(parent, &cgroup, &error), ERR_INVALID);
+    assert_string_equal(error.text, "--cgroup-parent: the limit is 255 bytes");
+    assert_int_equal(cgroup_create(parent + 1, &cgroup, &error), ERR_OK);
+    cgroup_destroy(&cgroup);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_parent_that_does_not_fit_is_refused),
         cmocka_unit_test(best_effort_pods_share_the_lowest_cpu_weight),
         cmocka_unit_test(a_pods_group_is_made_and_removed_with_what_runs_in_it)};
 

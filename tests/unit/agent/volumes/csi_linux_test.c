@@ -239,3 +239,16 @@ TEST_WITH(unpublishing_leaves_a_record_of_the_staging_path, set_up, tear_down)
     assert_int_equal(unstage(), CSI_OUTCOME_DONE);
     assert_false(volume_disk_is_mount(at(STAGING)));
 }
+
+TEST(a_handle_that_cannot_be_recorded_is_refused)
+{
+    char handle[2048] = "";
+    const struct csi_kept volume = {.driver = "paper", .name = "pv", .handle = handle};
+    struct error refusal = {0};
+
+    memset(handle, 'h', 2046);
+    assert_int_equal(csi_check(&volume, &refusal), ERR_OK);
+    handle[2046] = 'h';
+    assert_int_equal(csi_check(&volume, &refusal), ERR_INVALID);
+    assert_string_equal(refusal.text, "the volumeHandle has more than 2046 bytes");
+}

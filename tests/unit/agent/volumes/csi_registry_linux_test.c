@@ -11,6 +11,7 @@
 
 #include "agent/volumes/volume_disk_linux.h"
 #include "support/csi_paper.h"
+#include "support/trace_record.h"
 #include "unit/unit.h"
 
 static char dir[64], folder[80], told[80], path[160];
@@ -135,4 +136,38 @@ TEST_WITH(a_driver_may_have_a_long_name, set_up, tear_down)
     assert_true(csi_registry_scan(registry));
     assert_int_equal(csi_registry_list(registry, drivers), 1);
     csi_paper_stop(driver);
+}
+
+TEST_WITH(too_many_topology_labels_cause_a_warning, set_up, tear_down)
+{
+    struct buffer lines;
+    char labels[80];
+    int driver;
+
+    (void)snprintf(labels, sizeof labels, "%s/labels", dir);
+    assert_int_equal(mkdir(folder, 0700), 0);
+    assert_int_equal(mkdir(labels, 0700), 0);
+    driver = csi_paper_start(path, dir);
+    trace_record_start(&lines);
+    assert_true(csi_registry_scan(registry));
+    assert_int_equal(trace_record_count(&lines, "only 16 topology labels of CSI driver paper"), 1);
+    trace_record_stop(&lines);
+    assert_int_equal(csi_registry_list(registry, drivers), 1);
+    assert_int_equal(drivers[0].topology_count, CSI_TOPOLOGY_MAX);
+    csi_paper_stop(driver);
+}
+
+TEST_WITH(too_many_sockets_cause_one_warning, set_up, tear_down)
+{
+    struct buffer lines;
+
+    assert_int_equal(mkdir(folder, 0700), 0);
+    trace_record_start(&lines);
+    for (int i = 1; i <= CSI_REGISTRY_MAX + 2; i++) {
+        (void)snprintf(path, sizeof path, "%s/%d.sock", folder, i);
+        assert_int_equal(mknod(path, S_IFSOCK | 0600, 0), 0);
+        assert_false(csi_registry_scan(registry));
+        assert_int_equal(trace_record_count(&lines, "more than 64 sockets"), i > CSI_REGISTRY_MAX);
+    }
+    trace_record_stop(&lines);
 }

@@ -19,6 +19,9 @@ TEST(durations_have_a_unit_and_need_a_destination)
         arguments.backup_retention = wrong[i];
         assert_int_equal(backup_flags_server(&arguments, &settings, NULL), ERR_INVALID);
     }
+    arguments.backup_retention = NULL;
+    assert_int_equal(backup_flags_server(&arguments, &settings, NULL), ERR_OK);
+    assert_int_equal(settings.retention_ms, 400 * settings.snapshot_ms);
     arguments.backup_s3_region = "a";
     assert_int_equal(backup_flags_server(&arguments, &settings, &error), ERR_INVALID);
     assert_non_null(strstr(error.text, "--backup-s3-region"));

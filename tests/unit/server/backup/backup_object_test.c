@@ -70,4 +70,16 @@ TEST(the_golden_records_are_read_and_written)
     assert_true(lag.timeline == BACKUP_TIMELINE_FIRST && lag.since_ms == 1798288086702);
     assert_int_equal(backup_lag_encode(&lag, &body), ERR_OK);
     assert_true(bytes_are_equal(buffer_bytes(&body), buffer_bytes(&lag_file)));
+    assert_int_equal(lag.shipped, 0);
+}
+
+TEST(a_lag_has_the_shipped_entry)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = BACKUP_NAME_SIZE};
+    const struct backup_lag lag = {.timeline = 1, .since_ms = 2, .shipped = 3};
+    struct backup_lag decoded;
+
+    assert_int_equal(backup_lag_encode(&lag, &body), ERR_OK);
+    assert_int_equal(backup_lag_decode(buffer_bytes(&body), &decoded), ERR_OK);
+    assert_memory_equal(&decoded, &lag, sizeof lag);
 }

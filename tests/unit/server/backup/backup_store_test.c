@@ -79,3 +79,24 @@ TEST(wrong_settings_are_named)
         assert_non_null(strstr(error.text, cases[i].text));
     }
 }
+
+TEST(a_session_token_that_does_not_fit_is_refused)
+{
+    char token[4098] = "";
+    const struct backup_store_options options = {.url = "s3://a",
+        .endpoint = "localhost",
+        .access_key = "a",
+        .secret_key = "b",
+        .session_token = token};
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    struct backup_store *store = NULL;
+    struct error error = {0};
+
+    memset(token, 't', 4097);
+    assert_int_equal(env_posix_create(&env), ERR_OK);
+    assert_int_equal(backup_store_open(env, &options, NULL, &store, &error), ERR_INVALID);
+    assert_non_null(strstr(error.text, "session token has more than 4096 bytes"));
+    token[4096] = '\0';
+    assert_int_equal(backup_store_open(env, &options, NULL, &store, &error), ERR_OK);
+    backup_store_close(&store);
+}

@@ -6,6 +6,7 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
+#include "support/trace_record.h"
 #include "unit/unit.h"
 
 #define VERSION "credentialprovider.kubelet.k8s.io/v1"
@@ -59,4 +60,44 @@ TEST(a_response_is_cached_for_its_scope)
     assert_int_equal(ask(sources, "quay.io/a/web", &keyring, &error), ERR_OK);
     assert_int_equal(keyring.count, 0);
     assert_int_equal(folder_remove(dir, &error), ERR_OK);
+}
+
+/* The warnings of one call of the provider by an agent with `count` environment variables. */
+static unsigned warnings_with_variables(size_t count)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+    AUTO(image_sources_destroy) struct image_sources *sources = NULL;
+    char dir[] = "/tmp/reckon-sources-XXXXXX", variable[] = "PATH=/usr/bin:/bin";
+    const struct image_sources_options options = {.provider_config = dir, .provider_dir = dir};
+    struct keyring keyring = {.arena = &arena};
+    char *variables[130] = {0}, **own = environ;
+    struct error error = {0};
+    struct buffer lines;
+    unsigned warnings;
+    enum err err;
+
+    assert_true(mkdtemp(dir) != NULL && chdir(dir) == 0);
+    assert_int_equal(
+        folder_write("./config.yaml", bytes_of_string(CONFIG), 0600, false, &error), ERR_OK);
+    assert_int_equal(
+        folder_write("./plugin", bytes_of_string(PLUGIN), 0700, false, &error), ERR_OK);
+    assert_int_equal(image_sources_create(&options, &sources, &error), ERR_OK);
+    for (size_t i = 0; i < count; i++) {
+        variables[i] = variable;
+    }
+    trace_record_start(&lines);
+    environ = variables;
+    err = ask(sources, "a.example/web", &keyring, &error);
+    environ = own;
+    warnings = trace_record_count(&lines, "provider plugin gets only 128");
+    trace_record_stop(&lines);
+    assert_int_equal(err, ERR_OK);
+    assert_int_equal(folder_remove(dir, &error), ERR_OK);
+    return warnings;
+}
+
+TEST(too_many_environment_variables_cause_a_warning)
+{
+    assert_int_equal(warnings_with_variables(128), 0);
+    assert_int_equal(warnings_with_variables(129), 1);
 }

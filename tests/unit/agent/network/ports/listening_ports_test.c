@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "support/trace_record.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
@@ -73,4 +74,38 @@ TEST(a_port_stays_listed_while_its_process_restarts)
     is_open = false;
     listening_ports_set_node(&ports, yaml_doc("{}")); /* An administrator releases it. */
     assert_polls(&ports, 1, "");
+}
+
+static uint32_t open_count;
+
+static void list_many_sockets(listening_socket_fn on_socket, void *data)
+{
+    for (uint32_t port = 1; port <= open_count; port++) {
+        on_socket(data, &(struct ip){.size = 4}, PORT_LIST_KEY(PORT_UDP, port));
+    }
+}
+
+static unsigned warnings_in_a_period(uint32_t count)
+{
+    struct listening_ports ports = {.list = list_many_sockets};
+    struct buffer lines;
+    unsigned warnings;
+
+    open_count = count;
+    listening_ports_set_node(&ports, yaml_doc("{}"));
+    trace_record_start(&lines);
+    for (unsigned i = 0; i < LISTENING_PORTS_PERIOD; i++) {
+        AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 20};
+
+        assert_non_null(listening_ports_poll(&ports, &arena).base);
+    }
+    warnings = trace_record_count(&lines, "only 4096 open ports");
+    trace_record_stop(&lines);
+    return warnings;
+}
+
+TEST(too_many_ports_cause_one_warning_in_each_period)
+{
+    assert_int_equal(warnings_in_a_period(LISTENING_PORTS_MAX - 1), 0);
+    assert_int_equal(warnings_in_a_period(LISTENING_PORTS_MAX + 1), 1);
 }

@@ -1,0 +1,135 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""The continuous backup has what the servers' retention drops, or the user learns that it has not.
+
+    backup_test.py RECKON [CASE...]
+"""
+
+import pathlib
+import subprocess
+
+from tests.e2e.retention.clock_group import run_cases
+from tests.e2e.retention.quiet_test import create, delete, has_value, wait_until_gone
+from tests.e2e.server_group import expect, wait_for
+
+
+def begin(group, count):
+    disk = pathlib.Path(group.folder, "disk")
+    disk.mkdir()
+    group.flags += ("--backup-to", str(disk / "backup"))
+    group.begin(count)
+    pathlib.Path(group.folder, "key").write_text(group.run(1, "backup", "key").stdout)
+    wait_until_shipped(group, [1])
+    return disk
+
+
+def hurry_until(group, what, is_done):
+    def attempt():
+        group.hurry()
+        try:
+            return is_done()
+        except subprocess.CalledProcessError:
+            return False
+    return wait_for(what, attempt)
+
+
+def wait_until_shipped(group, numbers):
+    hurry_until(group, "the backup is complete", lambda: all(
+        (status := group.status(one))["backupIndex"] == status["appliedIndex"] for one in numbers))
+
+
+def let_retention_run(group):
+    """Each jump makes the servers' timers fire once. Four are enough to expire an entry."""
+    group.pass_hours(26)
+    end = group.hours + 0.2
+    hurry_until(group, "the servers had time to expire entries", lambda: group.hours > end)
+
+
+def gaps(group, number):
+    return [line for line in group.run(number, "doctor", check=False).stdout.splitlines()
+            if line.split()[:2] == ["warning", "backup"] and "gap" in line]
+
+
+def run(group, *words, **options):
+    return subprocess.run(group.reckon_command(0, *words), capture_output=True, text=True,
+                          check=False, **options)
+
+
+def outage(group):
+    """The outage outlasts the retention, and a former follower ships what the backup lacks."""
+    everyone = [1, 2, 3]
+    disk = begin(group, 3)
+    away = disk.rename(group.folder + "/away")
+    value, revision = create(group, "app", everyone)
+    delete(group, "app", everyone)
+    hurry_until(group, "every server knows of the lag", lambda: all(group.run(
+        one, "object", "get", "reckon.dev/backuplags//current") for one in everyone))
+    let_retention_run(group)
+    expect(all(has_value(group, one, value) for one in everyone), "every server keeps the entry")
+    leader = wait_for("a leader", lambda: next(
+        (one for one in everyone if group.status(one)["role"] == "leader"), None))
+    group.kill(leader)
+    everyone.remove(leader)
+    away.rename(disk)
+    wait_until_shipped(group, everyone)
+    wait_until_gone(group, value, everyone)
+    expect(not gaps(group, everyone[0]), "doctor reports no gap")
+    done = run(group, "restore", disk / "backup", "--backup-key", group.folder + "/key",
+               "--to", revision, "--data", group.data(9))
+    expect(done.returncode == 0 and value in group.run(9, "show", revision).stdout, done)
+
+
+def gap(group):
+    """Entries expire while the server runs without --backup-to."""
+    begin(group, 1)
+    flags = group.flags
+
+    def restart(new_flags):
+        group.kill(1)
+        group.flags = new_flags
+        group.start(1)
+
+    expect(not gaps(group, 1), "a new backup has no gap")
+    restart(flags[:-2])
+    value, revision = create(group, "app", [1])
+    delete(group, "app", [1])
+    group.pass_hours(26)
+    wait_until_gone(group, value, [1])
+    restart(flags)
+    found = wait_for("doctor reports the gap", lambda: gaps(group, 1))
+    first, last = found[0].split("revisions ")[1].split()[0:3:2]
+    expect(int(first) <= int(revision) <= int(last), found)
+    restart(flags)
+    expect(wait_for("and after a restart", lambda: gaps(group, 1)) == found, "the same gap")
+    restart(flags + ("--backup-retention", "1h"))
+    group.pass_hours(26)
+    wait_until_shipped(group, [1])
+    let_retention_run(group)
+    expect(not gaps(group, 1), "a gap before the backup's retention is not reported")
+
+
+def redaction(group):
+    """Only the backup has the value, and only --data gives its key."""
+    begin(group, 1)
+    value = create(group, "app", [1])[0]
+    delete(group, "app", [1])
+    group.pass_hours(26)
+    wait_until_gone(group, value, [1])
+    keys = pathlib.Path(group.folder, "keys")
+    keys.write_text(group.run(1, "encryption", "key").stdout)
+    remote = ("--kubeconfig", group.folder + "/kubeconfig", "--encryption-keys", keys)
+    warning = "the continuous backup was not searched"
+    for words in ("--value-stdin",), ("--value-stdin", "--yes"), ("configmap/app",):
+        done = run(group, "redact", *words, *remote, input=value)
+        expect(done.returncode == 1 and warning in done.stderr and "--data" in done.stderr, done)
+    done = run(group, "redact", "--value-stdin", "--data", group.data(1), input=value)
+    expect("will be rewritten" in done.stdout and warning not in done.stderr, done)
+    group.kill(1)
+    group.flags = group.flags[:-2]
+    group.start(1)
+    done = run(group, "redact", "--value-stdin", *remote, input=value)
+    expect("no copy" in done.stderr and warning not in done.stderr, done)
+
+
+if __name__ == "__main__":
+    run_cases([outage, gap, redaction])
