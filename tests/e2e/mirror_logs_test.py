@@ -46,7 +46,9 @@ def the_log_decides_between_two_edits(shop, command):
     shop.deploy("cart", command=["sh", "-c", "echo customer$((4700 + 11)); " + SCRIPT])
     shop.k("patch", "configmap", "cart", "-p", '{"data":{"mode":"fsat"}}')
     shop.k("set", "env", "deployment/cart", "POOL=20")
-    shop.here.until(lambda: "CrashLoop" in shop.shell(command), "the mirror has the incident")
+    # The command fails until the mirror has recorded the Deployment.
+    shop.here.until(lambda: "CrashLoop" in shop.shell(command + " || true"),
+                    "the mirror has the incident")
     expect_output(shop.shell(command), r"add --logs-from KUBECONFIG.*\(possible\)")
     shop.here.until(lambda: re.search(DIAGNOSIS, shop.shell(
         "%s --logs-from %s" % (command, shop.here.config)), re.DOTALL), "the log is used")

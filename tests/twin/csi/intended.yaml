@@ -50,3 +50,8 @@
   reason: The pod's replacement needs the volume on another node
   changes:
   - ['attach-limit/failed (in use|attachment)', '.*', '-']
+- case: A CSIDriver is replaced by one with `attachRequired` false while an attachment hangs
+  reckon: Deletes the VolumeAttachment at once; Kubernetes keeps it while its attach operation waits
+  reason: No pod needs the attachment any more
+  changes:
+  - ['driver-stops-attaching/started attachment', attaching, '-']

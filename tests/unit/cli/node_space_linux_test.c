@@ -185,7 +185,7 @@ static void a_signal_ends_the_agent_and_then_the_node(void **cmocka_state)
     char text[4096];
 
     (void)cmocka_state;
-    start("trap 'echo end; exit 0' PWR; sleep 600 & echo begun; wait", 60000);
+    start("trap 'echo end; exit 0' USR2; sleep 600 & echo begun; wait", 60000);
     read_until("begun\n", text, sizeof text);
     assert_int_equal(kill(node, SIGTERM), 0);
     read_until("", text, sizeof text);

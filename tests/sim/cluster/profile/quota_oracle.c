@@ -85,14 +85,23 @@ static const struct counted_resource *find_resource(struct cluster_queries *look
     return &resources[0];
 }
 
-/* A terminating pod counts at least until its deletionTimestamp. */
+/* A terminating pod counts at least until its deletionTimestamp. Without a grace period, that is
+ * the time of the deletion by the leader's clock, which may be ahead of this one. */
 static bool is_charged(struct cluster_queries *look, const struct object *pod)
 {
     const struct bytes phase = object_peek_text(pod, "status", "phase");
     const struct bytes deletion = object_peek_text(pod, "metadata", "deletionTimestamp");
+    struct doc doc;
 
-    return !text_is(phase, "Succeeded") && !text_is(phase, "Failed") &&
-           (deletion.size == 0 || kube_sim_seconds_of(deletion) > kube_sim_wall_s(look->kube));
+    if (text_is(phase, "Succeeded") || text_is(phase, "Failed")) {
+        return false;
+    }
+    if (deletion.size == 0) {
+        return true;
+    }
+    doc = kube_sim_read(look, pod);
+    return GET_INT(&doc, Pod.metadata.deletionGracePeriodSeconds) > 0 &&
+           kube_sim_seconds_of(deletion) > kube_sim_wall_s(look->kube);
 }
 
 static int64_t usage_of(struct cluster_queries *look, const struct counted_resource *resource,
