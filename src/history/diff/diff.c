@@ -315,7 +315,9 @@ static void compare_elements(struct walk *walk, const struct field_shape *shape,
             compare(walk, &below, &step, &before->elements[i], NULL);
         }
     }
-    if (!(walk->flags & DIFF_LEAVES)) {
+    if (!(walk->flags & DIFF_LEAVES) ||
+        ((walk->flags & DIFF_POD_ORDER) &&
+            (text_is(above->name, "env") || text_is(above->name, "initContainers")))) {
         compare_order(walk, above, old, old_count, new, new_count);
     }
 }

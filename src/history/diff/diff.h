@@ -30,7 +30,10 @@ enum diff_flag {
     /* With DIFF_LEAVES: also report the maps and lists that contain the scalars. */
     DIFF_PARENTS = 16,
     /* Treat all annotations of a Secret as values, because tools copy whole manifests there. */
-    DIFF_SECRET_ANNOTATIONS = 32
+    DIFF_SECRET_ANNOTATIONS = 32,
+    /* With DIFF_LEAVES: also report a new order of variables or init containers, on which a pod's
+     * behaviour depends. */
+    DIFF_POD_ORDER = 64
 };
 
 struct diff_field {

@@ -199,6 +199,14 @@ static bool works_elsewhere(const struct incident_analysis *analysis, const stru
     return false;
 }
 
+/* Init containers run in order, and a variable can refer only to earlier ones. */
+static bool depends_on_order(const struct incident_analysis *analysis, struct bytes path)
+{
+    return !text_contains(path, "].env") ||
+           (analysis->pod != NULL &&
+               text_contains(object_peek_value(analysis->pod, "spec", NULL), "$("));
+}
+
 static int rate(const struct incident_analysis *analysis, const struct diff_field *field)
 {
     static const char *const minor[] = {
@@ -211,7 +219,7 @@ static int rate(const struct incident_analysis *analysis, const struct diff_fiel
                    : RISK_MEDIUM;
     }
     if (field->is_order) {
-        return RISK_LOW;
+        return depends_on_order(analysis, field->path) ? RISK_MEDIUM : RISK_COSMETIC;
     }
     if (variable.size > 0) {
         return change_risk_of(variable, field, analysis->program);

@@ -87,7 +87,8 @@ struct diff incidents_diff(struct incident_search *search, const struct object *
     coverage_check_object(query.coverage, before);
     coverage_check_object(query.coverage, after);
     tree_init(&work, arena);
-    incidents_fail(search, query_compare(&query, &work, before, after, DIFF_LEAVES, &diff));
+    incidents_fail(
+        search, query_compare(&query, &work, before, after, DIFF_LEAVES | DIFF_POD_ORDER, &diff));
     incidents_fail(search, work.err);
     return search->tree.err == ERR_OK ? diff : (struct diff){0};
 }

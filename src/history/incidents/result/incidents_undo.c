@@ -95,7 +95,8 @@ static void read_step(struct undo *undo, struct rollback *plan, const struct rol
     }
     if (is_cause && step->verb == ROLLBACK_RESTORE && !undo->cause->is_deletion &&
         undo->cause->field.size > 0) {
-        diff_find(&plan->tree, step->kind, &step->old, &step->wanted, DIFF_LEAVES, &diff);
+        diff_find(&plan->tree, step->kind, &step->old, &step->wanted, DIFF_LEAVES | DIFF_POD_ORDER,
+            &diff);
         is_cause = incidents_diff_has(&diff, undo->cause->field);
     }
     undo->reverts_cause |= is_cause;

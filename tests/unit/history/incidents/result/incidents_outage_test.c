@@ -15,6 +15,24 @@ static uint64_t break_db(void)
     return change;
 }
 
+TEST_WITH(the_order_of_variables_matters_if_one_refers_to_another, setup, teardown)
+{
+    uint64_t change;
+
+    run(&db, "env: [{name: A, value: a}, {name: B, value: '$(A)'}]");
+    change = deploy(&db, "env: [{name: B, value: '$(A)'}, {name: A, value: a}]");
+    replace_pod(&db, false);
+    (void)expect("data", change);
+}
+
+TEST_WITH(the_order_of_other_variables_is_not_blamed, setup, teardown)
+{
+    run(&db, "env: [{name: A, value: a}, {name: B, value: b}]");
+    (void)deploy(&db, "env: [{name: B, value: b}, {name: A, value: a}]");
+    replace_pod(&db, false);
+    (void)expect("data", 0);
+}
+
 /* -- Calls ------------------------------------------------------------------------------------- */
 
 TEST_WITH(callers_are_listed_under_the_root_cause, setup, teardown)
