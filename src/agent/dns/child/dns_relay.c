@@ -20,6 +20,7 @@ struct dns_relay {
     struct buffer changes;
     struct buffer config; /* The message. */
     char address[ENV_ADDRESS_MAX], tcp_address[ENV_ADDRESS_MAX];
+    uint64_t next_check_ms; /* Of the holder. */
     bool is_serving;
     bool hides_lookups;
     struct dns_metrics metrics;
@@ -111,11 +112,14 @@ static enum err take_serving(struct dns_relay *relay)
     return ERR_OK;
 }
 
-static enum err take_heartbeat(const struct dns_relay *relay)
+/* After a pause of the agent, heartbeats arrive together. The holder could not answer them all. */
+static enum err take_heartbeat(struct dns_relay *relay)
 {
     struct dns_launcher *launcher = relay->options.launcher;
+    const uint64_t now_ms = env_now_ms(relay->options.env);
 
-    if (relay->is_serving && launcher->check_holder != NULL) {
+    if (relay->is_serving && launcher->check_holder != NULL && now_ms >= relay->next_check_ms) {
+        relay->next_check_ms = now_ms + CHILD_LINK_HEARTBEAT_MS / 2;
         launcher->check_holder(launcher, relay->options.observer);
     }
     return ERR_OK;

@@ -119,6 +119,27 @@ TEST_WITH(only_names_of_the_zone_are_passed_on, setup, teardown)
     assert_true(child_rig_is_refused(&rig, DNS_LOOKUPS, CHILD_RIG_BYTES("\304\4abcd")));
 }
 
+static int checks;
+
+static void count_check(struct dns_launcher *launcher, struct child_observer observer)
+{
+    (void)launcher, (void)observer;
+    checks++;
+}
+
+TEST_WITH(heartbeats_that_arrive_together_check_the_holder_once, setup, teardown)
+{
+    child_rig_run(&rig, 10);
+    rig.child.launcher.check_holder = count_check;
+    for (int i = 0; i < 20; i++) {
+        child_link_send(rig.child.link, CHILD_LINK_HEARTBEAT, bytes_of(NULL, 0));
+    }
+    child_rig_run(&rig, 10);
+    assert_int_equal(checks, 1);
+    child_rig_run(&rig, CHILD_LINK_HEARTBEAT_MS);
+    assert_int_equal(checks, 2);
+}
+
 TEST_WITH(invalid_reports_are_refused, setup, teardown)
 {
     static struct dns_metrics metrics[2] = {{.upstreams_count = SIZE_MAX}};
