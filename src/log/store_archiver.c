@@ -140,7 +140,7 @@ static void choose(struct store *store, uint64_t target)
     struct store_archiver *archiver = &store->archiver;
     uint64_t last = choose_pieces(store, target, STORE_STAY_STEP);
 
-    if (!can_stay(store)) {
+    if (!can_stay(store) || store_reserve_must_copy(store)) {
         drop_pieces(archiver);
         last = choose_pieces(store, target, STORE_ARCHIVE_BYTES);
         for (size_t i = 0; i < archiver->count; i++) {
@@ -256,8 +256,10 @@ static void archive_done(struct env_job *job)
 /* Whether somebody waits, the delay has passed, or the journal fills. */
 static bool is_due(const struct store *store)
 {
+    const uint64_t parts = store_reserve_must_copy(store) ? 2 * STORE_JOURNAL_PER_LOAN : 8;
+
     return store->archiver.due > store->mark.index || store->is_image_waiting ||
-           journal_used(store->journal) > journal_size(store->journal) / 8;
+           journal_used(store->journal) > journal_size(store->journal) / parts;
 }
 
 /* Votes alone fill the journal as well: its start moves even where no entry is committed. */

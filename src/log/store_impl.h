@@ -177,6 +177,13 @@ void store_reserve_deinit(struct store *store);
 /* Allocate what the archive has used of its reserve, and keep trying while the disk is full. */
 void store_reserve_extend(struct store *store);
 
+/* Whether the archive has room, but the journal cannot create a file. Entries must then be copied
+ * soon, and the archive must take over no file. */
+bool store_reserve_must_copy(const struct store *store);
+
+/* Ordinary entries may then borrow this part of the journal from its reserve. */
+#define STORE_JOURNAL_PER_LOAN 32
+
 /* -- store_rebuild.c -- */
 
 /* Record a loss at the end of the journal, or refuse it: a journal_end_fn. */

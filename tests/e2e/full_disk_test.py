@@ -150,6 +150,26 @@ def check_lower_retention():
         expect_all(group, 1, names)
 
 
+def check_missing_journal_file():
+    """The archive has room, but the journal has only one file beside its reserve."""
+    with cluster(1) as group:
+        expect(group.create(1, "small")[0] == 201, "a ConfigMap is created")
+        data = pathlib.Path(group.data(1))
+        wait_for("the server has its reserve", lambda: (data / "journal-13").exists() and len(
+            list(data.glob("journal-??"))) > 6 and (data / "archive").stat().st_blocks > 8192)
+        group.kill(1)
+        for path in data.glob("journal-0[1-8]"):
+            path.unlink()
+        fill(group, 1)
+        group.start(1)
+        files = sorted(data.glob("journal-??"))
+        with group.connect() as client:
+            for number in range(700):  # Each takes 4 KiB, and a file has about 1 MiB.
+                wait_for("write %d is accepted" % number, lambda one=number: client.request(
+                    "PATCH", CONFIG_MAPS + "small", {"data": {"a": str(one)}})[0] == 200)
+        expect(sorted(data.glob("journal-??")) == files, "the journal has kept its files")
+
+
 def doctor(group):
     return group.run(1, "doctor", check=False).stdout
 
@@ -197,6 +217,7 @@ if __name__ == "__main__":
     enter()
     check_inodes()
     check_start_without_reserve()
+    check_missing_journal_file()
     check_lower_retention()
     check_all(1)
     check_all(3)

@@ -150,11 +150,39 @@ void store_reserve_extend(struct store *store)
     }
 }
 
-uint64_t store_room(const struct store *store, enum write_priority priority)
+static bool has_ordinary_share(const struct store *store)
 {
-    if (store->is_failed || (priority == WRITE_ORDINARY &&
-                                store->reserve.missing > reserve_size(store) / ORDINARY_SHARE)) {
+    return store->reserve.missing <= reserve_size(store) / ORDINARY_SHARE;
+}
+
+bool store_reserve_must_copy(const struct store *store)
+{
+    return journal_is_cramped(store->journal) && store->reserve.archive != NULL &&
+           has_ordinary_share(store) && !store->archiver.is_delayed;
+}
+
+/* A journal that has no other files lends a small part of its reserve while the archive has room.
+ * Otherwise nothing would be written any more, and so nothing would expire. */
+static uint64_t room_to_lend(const struct store *store)
+{
+    const uint64_t most = journal_size(store->journal) / STORE_JOURNAL_PER_LOAN;
+    const uint64_t used = journal_used(store->journal);
+    const uint64_t room = journal_room(store->journal, WRITE_MAINTENANCE);
+
+    if (!store_reserve_must_copy(store) || used >= most) {
         return 0;
     }
-    return journal_room(store->journal, priority);
+    return room < most - used ? room : most - used;
+}
+
+uint64_t store_room(const struct store *store, enum write_priority priority)
+{
+    uint64_t room, lent;
+
+    if (store->is_failed || (priority == WRITE_ORDINARY && !has_ordinary_share(store))) {
+        return 0;
+    }
+    room = journal_room(store->journal, priority);
+    lent = priority == WRITE_ORDINARY ? room_to_lend(store) : 0;
+    return room > lent ? room : lent;
 }
