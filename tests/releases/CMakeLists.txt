@@ -21,7 +21,7 @@ if(RECKON_LONG)
     releases_test(outages outages/run.py --set regression --allow 2)
     releases_test(outages-held-out outages/run.py --set held-out --allow 2)
     releases_test(outages-ambiguous outages/run.py --set ambiguous --on reckon
-        --allow 3 --allow-wrong 1)
+        --allow 2 --allow-wrong 1)
     releases_test(outages-ambiguous-mirror outages/run.py --set ambiguous --on mirror
         --allow 4 --allow-wrong 1)
     set_tests_properties(releases/history-long releases/history-kubernetes releases/outages
