@@ -152,6 +152,7 @@ static struct doc *size_of(struct walk *walk, const struct step *step, const str
     }
     if (value->type == DOC_BINARY && seal_id_of(text) != NULL) {
         count -= SEAL_OVERHEAD;
+        count -= count > 0; /* The first byte of the plaintext says how it is encoded. */
     } else if (value->type == DOC_STRING && is_below(step->above, 0, "data")) {
         count = text.size / 4 * 3;
         for (size_t i = text.size; i > 0 && text.base[i - 1] == '='; i--) {
