@@ -53,6 +53,7 @@ static void on_pod_changed(
     worker = map_get(&agent->workers, uid_of(now));
     if (worker != NULL && agent->shutdown != NULL) {
         if (!node_shutdown_defers(worker, now)) {
+            node_shutdown_prepare_update(agent->shutdown, worker, now);
             pod_worker_update(worker, now);
         }
     } else if (worker != NULL) {
@@ -282,6 +283,7 @@ static void begin(struct agent *agent)
         return;
     }
     agent->has_begun = true;
+    agent_workers_avoid_addresses(agent);
     /* Pods that are here already come first: new ones must not take their host ports. */
     while (reflector_next(agent->pods, &cursor, &key, &pod)) {
         if (orphans_has(agent->found_orphans, uid_of(pod))) {

@@ -107,6 +107,9 @@ struct agent {
 /* Start a worker for the pod. `is_adopted` is as in pod_worker_start(). */
 void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopted);
 
+/* The pods of an earlier machine with this name still list addresses. Those are given out last. */
+void agent_workers_avoid_addresses(struct agent *agent);
+
 /* Start the worker of a pod that came back while its orphaned resources were being removed. `data`
  * is the agent. */
 void agent_workers_add_returned(void *data, const char *pod_uid);

@@ -29,6 +29,21 @@ void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopt
     pod_worker_start(worker, is_adopted);
 }
 
+void agent_workers_avoid_addresses(struct agent *agent)
+{
+    struct network *network = agent->options.network;
+    const struct doc *pod;
+    struct bytes key;
+
+    for (uint32_t cursor = 0;
+         network->ops->avoid != NULL && reflector_next(agent->pods, &cursor, &key, &pod);) {
+        if (HAS(pod, Pod.status.podIP) &&
+            !orphans_has(agent->found_orphans, GET_TEXT(pod, Pod.metadata.uid))) {
+            network->ops->avoid(network, GET_TEXT(pod, Pod.status.podIP));
+        }
+    }
+}
+
 void agent_workers_add_returned(void *data, const char *pod_uid)
 {
     struct agent *agent = data;

@@ -600,6 +600,11 @@ struct doc pod_status_make(struct tree *tree, const struct pod_life *life,
         spec->is_host_network && life->address[0] == '\0'
             ? host
             : (struct addresses){life->address, life->address6});
+    if (known->is_new_here && !spec->is_finished && !spec->is_host_network &&
+        life->address[0] == '\0' && tree_at(known->before, "podIP") != NULL) {
+        tree_set(tree, &status, "podIP", doc_null());
+        tree_set(tree, &status, "podIPs", doc_null());
+    }
     tree_set(
         tree, &status, "startTime", start != NULL ? *start : time_of(tree, life->began_wall_ms));
     set_containers(&writer, &status);

@@ -21,6 +21,7 @@ struct pod_status_known {
     const struct pod_resize *resize; /* NULL: sizes are not reported. */
     uint64_t wall_ms;                /* Now. */
     bool has_deep_read_only;         /* As of host_facts. */
+    bool is_new_here; /* This machine had nothing of the pod, so an address in `before` is void. */
 };
 
 /* The status. From what was sent, else from what the API has, come the times of conditions that

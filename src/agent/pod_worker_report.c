@@ -178,6 +178,7 @@ static void send_status(struct pod_worker *worker)
         .host_address = worker->shared.host_address,
         .host_address6 = worker->shared.host_address6,
         .wall_ms = env_wall_ms(worker->shared.env),
+        .is_new_here = !worker->is_adopted,
         .has_deep_read_only =
             worker->shared.host != NULL && worker->shared.host->has_deep_read_only};
     AUTO(arena_deinit) struct arena arena = {0};

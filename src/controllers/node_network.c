@@ -58,7 +58,8 @@ struct pass {
     uint32_t start, passed; /* Where the rotation began, and how many parts it has passed. */
 };
 
-/* Find the part that `pod` holds: it has an address there, outside the range of its node. */
+/* Find the part that `pod` holds: it has an address there, outside the range of its node. A pod
+ * that is newer than its node holds none, because then a CNI plugin has ignored that range. */
 static bool find_held_part(const struct view *view, const struct cluster_config *config,
     const struct object *pod, uint64_t *out_part)
 {
@@ -80,7 +81,8 @@ static bool find_held_part(const struct view *view, const struct cluster_config 
     key = lookup_cluster_key(KIND_NODE, facts.node);
     node = view_get(view, &key);
     if (node != NULL && ip_network_read(object_peek_text(node, "spec", "podCIDR"), &range) &&
-        ip_network_contains(&range, &ip)) {
+        (ip_network_contains(&range, &ip) ||
+            object_created_revision(pod) > object_created_revision(node))) {
         return false;
     }
     if (config == NULL) { /* Few pods get here, so the change handler reads it only now. */
@@ -521,7 +523,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor node_network_reactor = {.name = "node-ipam-controller",
-    .version = 4,
+    .version = 5,
     .on_change = on_change,
     .measure = measure,
     .react = react,

@@ -8,7 +8,8 @@
  * vouches by the out-of-service taint that it is off (Kubernetes, "Node Shutdowns").
  *
  * A key can also be that of a deleted pod that never had a node, and that a finalizer keeps. It
- * fails after a delay, in which most finalizers are removed.
+ * fails after a delay, in which most finalizers are removed. Or it is that of a pod whose
+ * DisruptionTarget no deletion has followed.
  */
 #include <string.h>
 
@@ -58,6 +59,9 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     struct object_key key = {.resource = bytes_of_string("nodes")};
     struct object_key_bytes encoded;
 
+    if (kind->builtin == KIND_POD && pod_disruption_may_be_stale(change->after)) {
+        reactor_touch(touch, change_key(change));
+    }
     if (kind->builtin == KIND_NODE && change->after == NULL) {
         reactor_hear(touch, change_key(change));
     } else if ((kind->builtin == KIND_NODE && may_be_out_of_service(change->after)) ||
@@ -153,7 +157,10 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     enum err err = object_key_decode(input->key, &key);
 
     if (err == ERR_OK && text_is(key.resource, "pods")) {
-        return fail_unscheduled(input, view_get(input->view, &key), out_reaction);
+        pod = view_get(input->view, &key);
+        return pod_disruption_may_be_stale(pod)
+                   ? pod_disruption_reset_stale(input, pod, out_reaction)
+                   : fail_unscheduled(input, pod, out_reaction);
     }
     node = err == ERR_OK ? view_get(input->view, &key) : NULL;
     if (node != NULL) {
@@ -184,4 +191,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor pod_garbage_reactor = {
-    .name = "pod-garbage-collector", .version = 7, .on_change = on_change, .react = react};
+    .name = "pod-garbage-collector", .version = 8, .on_change = on_change, .react = react};

@@ -16,7 +16,15 @@
 #include "base/auto.h"
 #include "base/check.h"
 
-enum call_kind { CALL_CONFIGURE, CALL_START, CALL_STOP, CALL_ROUTES, CALL_LIST, CALL_EXEMPT };
+enum call_kind {
+    CALL_CONFIGURE,
+    CALL_START,
+    CALL_STOP,
+    CALL_ROUTES,
+    CALL_LIST,
+    CALL_EXEMPT,
+    CALL_AVOID
+};
 
 /* A call that needs CNI plugins leaves the worker for them, and returns to it. */
 enum call_step { STEP_FIRST, STEP_PLUGINS, STEP_LAST };
@@ -119,6 +127,16 @@ static void run_plugins(struct env_job *job)
     call->step = STEP_LAST;
 }
 
+static void run_avoid(struct call *call)
+{
+    uint32_t address;
+
+    if (call->bridge->is_configured && cidr_read_address(call->text, &address) &&
+        address_pool_reserve(&call->bridge->pool, address) == ERR_OK) {
+        address_pool_free(&call->bridge->pool, address);
+    }
+}
+
 static void run_list(struct call *call)
 {
     struct bridge *bridge = call->bridge;
@@ -181,6 +199,9 @@ static void run_call(struct env_job *job)
         buffer_deinit(&call->bridge->exempt_namespaces);
         call->bridge->exempt_namespaces = call->namespaces;
         call->bridge->has_exemptions = true;
+        break;
+    case CALL_AVOID:
+        run_avoid(call);
         break;
     }
 }
@@ -412,6 +433,21 @@ static void exempt(struct network *network, struct buffer *namespaces)
     call_submit(call);
 }
 
+static void on_avoided(void *data, const struct error *error)
+{
+    (void)data, (void)error;
+}
+
+static void avoid(struct network *network, struct bytes address)
+{
+    struct call *call = call_create(network, CALL_AVOID, "", NULL);
+
+    (void)snprintf(
+        call->text, sizeof call->text, "%.*s", (int)address.size, (const char *)address.base);
+    call->on_done = on_avoided;
+    call_submit(call);
+}
+
 static void bridge_destroy(struct bridge **pointer)
 {
     struct bridge *bridge = *pointer;
@@ -457,6 +493,7 @@ static const struct network_ops bridge_ops = {
     .routes = set_routes,
     .list = list_pods,
     .exempt = exempt,
+    .avoid = avoid,
     .destroy = destroy,
 };
 

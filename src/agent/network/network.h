@@ -119,6 +119,8 @@ struct network_ops {
     /* Let the pods of these comma-separated namespaces, and no others, send from any address. Takes
      * the buffer's contents. NULL if the implementation checks no source addresses. */
     void (*exempt)(struct network *, struct buffer *namespaces);
+    /* Treat a free IPv4 address of the podCIDR as just freed; ignore any other. May be NULL. */
+    void (*avoid)(struct network *, struct bytes address);
     /* Calls that wait are carried out and answered first. Pods stay as they are. */
     void (*destroy)(struct network *);
 };

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 
 #include "base/trace.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
+#include "schema/kubelet/shutdown_reason.h"
 
 enum {
     POLL_MS = 50,
@@ -96,6 +98,13 @@ static bool is_waiting(const struct node_shutdown *shutdown)
            shutdown->options.is_node_reporting(shutdown->options.pods_data);
 }
 
+static uint64_t grace_of(const struct pod_spec *spec, uint64_t limit_ms)
+{
+    const uint64_t grace_s = (uint64_t)(spec->is_deleted ? spec->delete_grace_s : spec->grace_s);
+
+    return grace_s > limit_ms / 1000 ? limit_ms : grace_s * 1000;
+}
+
 static void stop_priority(struct node_shutdown *shutdown, uint64_t now_ms)
 {
     uint64_t share_ms = shutdown->end_ms > now_ms ? shutdown->end_ms - now_ms : 0;
@@ -111,9 +120,7 @@ static void stop_priority(struct node_shutdown *shutdown, uint64_t now_ms)
     share_ms /= priorities_count;
     trace(TRACE_INFO, "agent", "stopping the pods of priority %" PRId64, shutdown->priority);
     while ((worker = next_pod(shutdown, &cursor)) != NULL) {
-        const struct pod_spec *spec = pod_worker_spec(worker);
-        uint64_t grace_s = (uint64_t)(spec->is_deleted ? spec->delete_grace_s : spec->grace_s);
-        uint64_t grace_ms = grace_s > share_ms / 1000 ? share_ms : grace_s * 1000;
+        uint64_t grace_ms = grace_of(pod_worker_spec(worker), share_ms);
 
         if (priority_of(worker) == shutdown->priority) {
             longest_ms = grace_ms > longest_ms ? grace_ms : longest_ms;
@@ -179,6 +186,22 @@ bool node_shutdown_defers(const struct pod_worker *worker, const struct doc *pod
     return HAS(pod, Pod.metadata.deletionTimestamp) && life->stage <= POD_RUNNING &&
            !life->is_shutting_down && !life->is_deleted &&
            pod_worker_spec(worker)->restart == POD_RESTART_ALWAYS;
+}
+
+/* The node controller deletes such a pod only if its status does not show yet that it runs. */
+void node_shutdown_prepare_update(
+    struct node_shutdown *shutdown, struct pod_worker *worker, const struct doc *pod)
+{
+    const struct pod_spec *spec = pod_worker_spec(worker);
+    const uint64_t now_ms = env_now_ms(shutdown->options.env);
+
+    if (HAS(pod, Pod.metadata.deletionTimestamp) && !spec->is_deleted &&
+        !pod_worker_life(worker)->is_shutting_down && spec->restart != POD_RESTART_ALWAYS &&
+        TEXT_IS(condition_find(pod, "DisruptionTarget"), PodCondition.reason,
+            SHUTDOWN_DELETION_REASON)) {
+        pod_worker_shut_down(
+            worker, grace_of(spec, shutdown->end_ms > now_ms ? shutdown->end_ms - now_ms : 0));
+    }
 }
 
 void node_shutdown_destroy(struct node_shutdown **shutdown)

@@ -45,6 +45,11 @@ MUST_USE enum err node_shutdown_create(
 /* During a shutdown: whether this new version of the pod is a deletion that waits for its turn. */
 bool node_shutdown_defers(const struct pod_worker *worker, const struct doc *pod);
 
+/* Call before delivering any other version. If the shutdown itself has caused a deletion, the pod
+ * is stopped first, so that an exit code of 0 does not count as success. */
+void node_shutdown_prepare_update(
+    struct node_shutdown *shutdown, struct pod_worker *worker, const struct doc *pod);
+
 /* Frees `*shutdown` and sets it to NULL. It may already be NULL. */
 void node_shutdown_destroy(struct node_shutdown **shutdown);
 

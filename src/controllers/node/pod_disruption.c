@@ -9,13 +9,14 @@
 #include "controllers/common/object_edit.h"
 #include "controllers/common/reaction_write.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/pod/pod_condition.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 
-enum { ARENA_MAX = 64 << 20 };
+enum { ARENA_MAX = 64 << 20, STALE_MS = 120000 };
 
 bool pod_disruption_is_marked(const struct object *pod, const struct pod_disruption *disruption)
 {
@@ -56,5 +57,40 @@ enum err pod_disruption_mark(const struct reactor_input *input, const struct obj
     if (disruption->is_failure) {
         SET_STATUS(&tree, &doc, PodStatus.phase, doc_text("Failed"));
     }
+    return reaction_update(reaction, &tree, KIND_POD, doc);
+}
+
+bool pod_disruption_may_be_stale(const struct object *pod)
+{
+    return pod != NULL && lookup_mentions(pod, "status", "conditions", "DisruptionTarget") &&
+           !object_peek_has(pod, "metadata", "deletionTimestamp") && !lookup_is_finished(pod);
+}
+
+/* As in kubernetes, pkg/controller/disruption/disruption.go, syncStalePodDisruption. */
+enum err pod_disruption_reset_stale(
+    const struct reactor_input *input, const struct object *pod, struct reaction *reaction)
+{
+    struct tree tree = {.arena = input->arena};
+    const struct doc *condition;
+    struct doc doc, now;
+    int64_t since_s;
+    uint64_t due_ms;
+
+    TRY(object_doc_of(pod, builtin_kind(KIND_POD), OBJECT_DOC_TYPED, input->arena, &doc));
+    condition = pod_condition_find(&doc, "DisruptionTarget");
+    if (!TEXT_IS(condition, PodCondition.status, "True") ||
+        TEXT_IS(condition, PodCondition.reason, "TerminationByKubelet")) {
+        return ERR_OK;
+    }
+    since_s = lookup_seconds(GET_TEXT(condition, PodCondition.lastTransitionTime));
+    due_ms = (uint64_t)(since_s > 0 ? since_s : 0) * 1000 + STALE_MS;
+    if (input->now_ms < due_ms) {
+        reaction_requeue_at(reaction, due_ms);
+        return ERR_OK;
+    }
+    now = lookup_now(input, &tree);
+    pod_condition_set(&tree, &doc,
+        &(struct pod_condition){
+            .type = "DisruptionTarget", .now = doc_bytes(&now), .has_generation = true});
     return reaction_update(reaction, &tree, KIND_POD, doc);
 }

@@ -23,4 +23,12 @@ bool pod_disruption_is_marked(const struct object *pod, const struct pod_disrupt
 MUST_USE enum err pod_disruption_mark(const struct reactor_input *input, const struct object *pod,
     const struct pod_disruption *disruption, struct reaction *reaction);
 
+/* Whether the pod, which may be NULL, mentions that condition and is neither deleted nor finished.
+ */
+bool pod_disruption_may_be_stale(const struct object *pod);
+
+/* Set the condition of such a pod to False after two minutes, because its deletion has failed. */
+MUST_USE enum err pod_disruption_reset_stale(
+    const struct reactor_input *input, const struct object *pod, struct reaction *reaction);
+
 #endif

@@ -25,7 +25,7 @@ enum {
 };
 
 static const struct pod_disruption disruption = {
-    .reason = "DeletionByNodeShutdown", .message = "The node is shutting down"};
+    .reason = SHUTDOWN_DELETION_REASON, .message = "The node is shutting down"};
 
 struct pass {
     const struct reactor_input *input;

@@ -8,4 +8,7 @@
 
 #define SHUTDOWN_REASON "NodeShutdown"
 
+/* Of the DisruptionTarget of a pod that the node controller then deletes. */
+#define SHUTDOWN_DELETION_REASON "DeletionByNodeShutdown"
+
 #endif

@@ -285,6 +285,27 @@ static void a_restart_counts_once_its_container_runs(void **cmocka_state)
     arena_deinit(&arena);
 }
 
+static void the_address_from_another_machine_is_removed(void **cmocka_state)
+{
+    struct doc before, status;
+    struct pod_status_known known = {.before = &before, .host_address = "192.0.2.1"};
+
+    (void)cmocka_state;
+    begin(ONE);
+    before = wire_vector_json("{\"podIP\":\"10.244.1.2\"}", &arena);
+    life.stage = POD_PREPARING;
+    status = pod_status_make(&tree, &life, &spec, &known);
+    assert_null(doc_get(&status, bytes_of_string("podIP")));
+    known.is_new_here = true;
+    status = pod_status_make(&tree, &life, &spec, &known);
+    assert_int_equal(doc_get(&status, bytes_of_string("podIP"))->type, DOC_NULL);
+    assert_int_equal(doc_get(&status, bytes_of_string("podIPs"))->type, DOC_NULL);
+    spec.is_finished = true;
+    status = pod_status_make(&tree, &life, &spec, &known);
+    assert_null(doc_get(&status, bytes_of_string("podIP")));
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -297,6 +318,7 @@ int main(void)
         cmocka_unit_test(what_waits_says_why_and_how_it_ended_before),
         cmocka_unit_test(conditions_keep_their_time_and_those_of_others_stay),
         cmocka_unit_test(mounts_are_told_with_what_their_images_are),
+        cmocka_unit_test(the_address_from_another_machine_is_removed),
         cmocka_unit_test(a_restart_counts_once_its_container_runs),
     };
 

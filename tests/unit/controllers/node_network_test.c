@@ -226,6 +226,17 @@ static void a_node_waits_until_the_pods_of_a_deleted_node_are_gone(void **cmocka
     assert_string_equal(network("next"), "10.244.1.0/24");
 }
 
+static void only_a_pod_that_is_older_than_its_node_holds_another_range(void **cmocka_state)
+{
+    (void)cmocka_state;
+    lose_node();
+    put_pod("base", "10.244.1.3", "Running");
+    assert_string_equal(join("next"), "");
+    crew_rig_drop(&rig, "pods", "on-spot");
+    crew_rig_settle(&rig);
+    assert_string_equal(network("next"), "10.244.1.0/24");
+}
+
 static void a_finished_pod_holds_no_range(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -249,9 +260,11 @@ static void a_node_gets_no_range_back_that_others_use(void **cmocka_state)
 {
     (void)cmocka_state;
     lose_node();
-    put_pod("base", "10.244.1.3", "Running");
+    put_pod("moved", "10.244.1.3", "Running");
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: Node, metadata: {name: moved}, spec: {podCIDR: 10.9.0.0/24}}");
     assert_string_equal(join("spot"), "");
-    put_pod("base", "10.244.0.3", "Running");
+    put_pod("moved", "10.9.0.3", "Running");
     crew_rig_settle(&rig);
     assert_string_equal(network("spot"), "10.244.1.0/24");
 }
@@ -269,6 +282,7 @@ int main(void)
         TEST(when_all_are_given_the_node_says_so),
         TEST(the_rotation_passes_the_range_of_the_newest_deleted_node),
         TEST(a_node_waits_until_the_pods_of_a_deleted_node_are_gone),
+        TEST(only_a_pod_that_is_older_than_its_node_holds_another_range),
         TEST(a_finished_pod_holds_no_range),
         TEST(a_node_that_registers_again_gets_the_range_of_its_pods),
         TEST(a_node_gets_no_range_back_that_others_use),

@@ -133,6 +133,41 @@ static void a_deleted_pod_without_a_node_fails(void **cmocka_state)
     assert_true(crew_is_idle(rig.crew));
 }
 
+static void put_target(const char *name, const char *phase, const char *reason)
+{
+    char yaml[512];
+
+    (void)snprintf(yaml, sizeof yaml,
+        "{apiVersion: v1, kind: Pod, metadata: {name: %s}, spec: {containers: [{name: c, image: "
+        "i}]}, "
+        "status: {phase: %s, conditions: [{type: DisruptionTarget, status: 'True', reason: %s, "
+        "lastTransitionTime: '2026-01-01T00:00:00Z'}]}}",
+        name, phase, reason);
+    crew_rig_put(&rig, yaml);
+}
+
+static void assert_target(const char *name, const char *status)
+{
+    struct doc pod = crew_rig_get(&rig, "pods", name);
+
+    assert_string_equal(crew_rig_text(&rig, &pod, "status.conditions.0.status"), status);
+}
+
+static void a_disruption_without_a_deletion_ends_after_two_minutes(void **cmocka_state)
+{
+    (void)cmocka_state;
+    put_target("stale", "Running", "DeletionByNodeShutdown");
+    put_target("failed", "Failed", "DeletionByNodeShutdown");
+    put_target("stopping", "Running", "TerminationByKubelet");
+    crew_rig_wait(&rig, 119000);
+    assert_target("stale", "True");
+    crew_rig_wait(&rig, 2000);
+    assert_target("stale", "False");
+    assert_target("failed", "True");
+    assert_target("stopping", "True");
+    assert_true(crew_is_idle(rig.crew));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -140,6 +175,7 @@ int main(void)
         TEST(pods_of_a_node_that_stays_away_go),
         TEST(pods_stay_where_the_agent_registers_its_node_again),
         TEST(a_deleted_pod_without_a_node_fails),
+        TEST(a_disruption_without_a_deletion_ends_after_two_minutes),
         TEST(a_young_pod_waits_for_its_node),
         TEST(who_is_to_end_on_a_node_that_is_off_has_ended),
     };

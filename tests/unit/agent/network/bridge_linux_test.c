@@ -328,6 +328,18 @@ static void a_freed_address_is_not_reused_after_a_restart(void **cmocka_state)
     assert_string_equal(rig->address, "10.244.1.3");
 }
 
+static void an_address_that_a_pod_still_lists_is_not_given_out_first(void **cmocka_state)
+{
+    struct bridge_rig *rig = *cmocka_state;
+
+    bridge_rig_configure(rig, "10.244.1.0/24");
+    rig->network->ops->avoid(rig->network, bytes_of_string("10.244.1.2"));
+    rig->network->ops->avoid(rig->network, bytes_of_string("192.0.2.3"));
+    rig->network->ops->avoid(rig->network, bytes_of_string("fd00::3"));
+    bridge_rig_start(rig, FIRST, NULL);
+    assert_string_equal(rig->address, "10.244.1.3");
+}
+
 static void on_started(void *data, const struct error *error, const struct network_status *status)
 {
     (void)status;
@@ -533,6 +545,8 @@ int main(void)
             a_pod_gets_its_user_namespace_after_a_reboot, bridge_rig_set_up, bridge_rig_tear_down),
         cmocka_unit_test_setup_teardown(
             a_freed_address_is_not_reused_after_a_restart, bridge_rig_set_up, bridge_rig_tear_down),
+        cmocka_unit_test_setup_teardown(an_address_that_a_pod_still_lists_is_not_given_out_first,
+            bridge_rig_set_up, bridge_rig_tear_down),
         cmocka_unit_test_setup_teardown(
             routes_lead_to_the_other_nodes_of_the_moment, bridge_rig_set_up, bridge_rig_tear_down),
         cmocka_unit_test_setup_teardown(

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
 #include "support/posix_world.h"
 #include "support/wire_vector.h"
 #include "unit/unit.h"
@@ -162,4 +163,30 @@ TEST_WITH(a_deletion_waits_for_the_turn_of_its_pod, setup, teardown)
     assert_false(node_shutdown_defers(high, &deleted));
     low->container.stage = CONTAINER_EXITED;
     posix_world_run_until(&rig.world, &high->caught_up, 1);
+}
+
+static int told_by(struct pod_worker *pod, const char *metadata, const char *reason)
+{
+    const struct bytes text = text_format(&rig.arena,
+        "{\"metadata\":{%s},\"status\":{\"conditions\":[{\"type\":\"DisruptionTarget\",\"reason\":"
+        "\"%s\"}]}}",
+        metadata, reason);
+    const struct doc doc = wire_vector_json((const char *)text.base, &rig.arena);
+
+    node_shutdown_prepare_update(rig.shutdown, pod, &doc);
+    return pod->told;
+}
+
+TEST_WITH(a_job_is_stopped_before_the_shutdown_deletes_its_pod, setup, teardown)
+{
+    static const char deleted[] = "\"deletionTimestamp\":\"2026-01-01T00:00:00Z\"";
+    struct pod_worker *pod = add_pod(1, 7);
+
+    assert_int_equal(told_by(pod, deleted, "DeletionByNodeShutdown"), 0);
+    pod->spec.restart = POD_RESTART_NEVER;
+    assert_int_equal(told_by(pod, "", "DeletionByNodeShutdown"), 0);
+    assert_int_equal(told_by(pod, deleted, "EvictionByEvictionAPI"), 0);
+    assert_int_equal(told_by(pod, deleted, "DeletionByNodeShutdown"), 1);
+    assert_int_equal(pod->grace_ms, 7000);
+    assert_int_equal(told_by(pod, deleted, "DeletionByNodeShutdown"), 1);
 }
