@@ -26,6 +26,8 @@ enum {
     SYNC_PERIOD_MS = 5000,
     /* A sample that is taken sooner after a scaling still averages over the former pods. */
     SETTLE_MS = 10000,
+    /* An older sample does not scale down, because its adapter may hang under a new load. */
+    FRESH_MS = 30000,
     TOLERANCE = 100000000 /* The default tolerance of 0.1, in billionths. */
 };
 
@@ -166,8 +168,15 @@ static struct proposal propose_custom(
     if (state == AUTOSCALER_SAMPLE_OVERDUE) {
         return fail_metric(scaling, metric, "no sample has arrived in the last 90 s");
     }
-    return state == AUTOSCALER_SAMPLE_VALID ? propose_from_sample(scaling, metric, &sample)
-                                            : (struct proposal){.state = PROPOSAL_PENDING};
+    if (state == AUTOSCALER_SAMPLE_VALID) {
+        const struct proposal proposal = propose_from_sample(scaling, metric, &sample);
+
+        if (proposal.state != PROPOSAL_VALID || proposal.replicas >= scaling->target.replicas ||
+            sample.received_ms + FRESH_MS > context.now_ms) {
+            return proposal;
+        }
+    }
+    return (struct proposal){.state = PROPOSAL_PENDING};
 }
 
 /* What all metrics say together. */
@@ -464,7 +473,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
-    .version = 10,
+    .version = 11,
     .simulation = REACTOR_LATE,
     .on_change = on_change,
     .measure = measure,

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/auto.h"
+#include "base/doc_json.h"
 #include "base/text.h"
 #include "controllers/common/object_edit.h"
 #include "controllers/lookup.h"
@@ -61,9 +63,17 @@ const struct doc *autoscaler_metric_source(const struct doc *metric)
 /* Parse the item's value in thousandths. Returns false if it is not a quantity. */
 static bool read_value(const struct doc *item, int64_t *out_millis)
 {
+    AUTO(buffer_deinit) struct buffer number = {.size_max = TEXT_MAX};
+    const struct doc *given = tree_at(item, "value");
+    struct bytes text = tree_text(item, "value");
     struct quantity value;
 
-    if (quantity_parse(tree_text(item, "value"), &value) != ERR_OK) {
+    /* A quantity may be a JSON number. */
+    if (given != NULL && given->type != DOC_STRING &&
+        doc_json_encode(given, DOC_JSON_COMPACT, &number) == ERR_OK) {
+        text = buffer_bytes(&number);
+    }
+    if (quantity_parse(text, &value) != ERR_OK) {
         return false;
     }
     *out_millis = quantity_millis(&value);
@@ -88,9 +98,12 @@ void autoscaler_metric_write(
         pack_write_str(writer, bytes_of_string(nothing));
         return;
     }
+    if (type == METRIC_TYPE_OBJECT && count > 1) {
+        pack_write_str(writer, bytes_of_string("several values returned for one object"));
+        return;
+    }
     if (type != METRIC_TYPE_PODS) {
-        pack_write_int(writer,
-            type == METRIC_TYPE_OBJECT && read_value(&items->elements[0], &value) ? value : sum);
+        pack_write_int(writer, sum);
         return;
     }
     pack_write_map(writer, count);
@@ -194,7 +207,8 @@ static enum err count_pods(const struct autoscaler_metric *metric, struct arena 
 }
 
 /* Compute the replica count of an Object or External metric from its value `now` and the target
- * `desired`. The tolerance does not apply at zero replicas. */
+ * `desired`. The tolerance does not apply at zero replicas. Returns -1 if it needs pods, and the
+ * target has none (kubernetes, podautoscaler/replica_calculator.go, getReadyPodsCount). */
 static int64_t count_whole(const struct autoscaler_metric *metric, int64_t now, int64_t desired,
     int64_t pods, bool is_average)
 {
@@ -206,6 +220,9 @@ static int64_t count_whole(const struct autoscaler_metric *metric, int64_t now, 
         (now <= base || (__int128)now * one <= base * (one + metric->more)) &&
         (metric->less > one || (__int128)now * one >= base * (one - metric->less))) {
         return metric->current;
+    }
+    if (!is_average && metric->current > 0 && metric->pods_count == 0) {
+        return -1;
     }
     needed = (__int128)now * (is_average || pods == 0 ? 1 : pods);
     needed = needed <= 0 ? 0 : (needed + desired - 1) / desired;
@@ -243,7 +260,11 @@ enum err autoscaler_metric_count(const struct autoscaler_metric *metric, struct 
 {
     const struct doc *target =
         GET(autoscaler_metric_source(metric->metric), ObjectMetricSource.target);
-    bool is_average = HAS(target, MetricTarget.averageValue);
+    /* Only the target of an Object metric may have both values. */
+    bool is_average =
+        HAS(target, MetricTarget.averageValue) &&
+        !(HAS(target, MetricTarget.value) && TEXT_IS(target, MetricTarget.type, "Value") &&
+            autoscaler_metric_type(metric->metric) == METRIC_TYPE_OBJECT);
     const char *field = is_average ? "averageValue" : "value";
     struct autoscaler_outcome outcome;
     struct pack_reader reader;
@@ -277,6 +298,11 @@ enum err autoscaler_metric_count(const struct autoscaler_metric *metric, struct 
     }
     *out_replicas =
         count_whole(metric, now, desired, is_average ? metric->current : metric->ready, is_average);
+    if (*out_replicas < 0) {
+        return fail(metric, tree,
+            bytes_of_string("no pods returned by selector while calculating replica count"),
+            out_cause);
+    }
     if (is_average && metric->current > 0) {
         now = now / metric->current + (now % metric->current > 0);
     }

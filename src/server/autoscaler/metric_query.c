@@ -9,28 +9,56 @@
 #include "controllers/autoscaler/autoscaler_metric.h"
 #include "controllers/autoscaler/autoscaler_reference.h"
 #include "schema/builtin.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 #include "schema/schema.h"
+#include "state/object_doc.h"
+#include "state/view_resource.h"
 
 enum { PATH_MAX_SIZE = 64 << 10, SELECTOR_MAX = 32 << 10, NAME_MAX_SIZE = 64 };
 
-/* The newest version of `group` that has an APIService, or NULL. */
-static const char *version_of(const struct view *view, const char *group)
+static bool is_unavailable(const struct object *service, struct arena *arena)
 {
-    static const char *const versions[] = {"v1beta2", "v1beta1"};
+    struct doc doc;
+
+    return object_doc_of(service, builtin_kind(KIND_API_SERVICE), 0, arena, &doc) == ERR_OK &&
+           TEXT_IS(condition_find(&doc, "Available"), Condition.status, "False");
+}
+
+static const struct object *find_service(
+    const struct view *view, const char *version, const char *group)
+{
     char name[NAME_MAX_SIZE];
 
-    for (size_t i = 0; i < sizeof versions / sizeof versions[0]; i++) {
-        struct object_key key = object_key_of("apiregistration.k8s.io", "apiservices", "", name);
+    (void)snprintf(name, sizeof name, "%s.%s", version, group);
+    return view_get_named(
+        view, "apiregistration.k8s.io", "apiservices", VIEW_NO_NAMESPACE, bytes_of_string(name));
+}
 
-        (void)snprintf(name, sizeof name, "%s.%s", versions[i], group);
-        key.name = bytes_of_string(name);
-        if (view_get(view, &key) != NULL) {
-            return versions[i];
-        }
+/* The version of `group` to use, or NULL. A former adapter may have left the newer one behind. */
+static const char *version_of(const struct view *view, const char *group, struct arena *arena)
+{
+    const struct object *newer = find_service(view, "v1beta2", group);
+    const struct object *older = find_service(view, "v1beta1", group);
+
+    if (newer != NULL &&
+        (older == NULL || !is_unavailable(newer, arena) || is_unavailable(older, arena))) {
+        return "v1beta2";
     }
-    return NULL;
+    return older != NULL ? "v1beta1" : NULL;
+}
+
+/* client-go takes an external metric's name for a resource, and so sends it in lower case
+ * (kubernetes, client-go/rest/request.go, URL). */
+static struct bytes lower_case(struct bytes text, struct arena *arena)
+{
+    uint8_t *copy = arena_copy(arena, text);
+
+    for (size_t i = 0; copy != NULL && i < text.size; i++) {
+        copy[i] = copy[i] >= 'A' && copy[i] <= 'Z' ? (uint8_t)(copy[i] - 'A' + 'a') : copy[i];
+    }
+    return copy != NULL ? bytes_of(copy, text.size) : text;
 }
 
 struct path {
@@ -108,7 +136,9 @@ enum err metric_query_path(const struct view *view, struct bytes namespace,
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = PATH_MAX_SIZE};
     const char *group = autoscaler_metric_group(metric);
-    const char *version = version_of(view, group);
+    const char *version = version_of(view, group, arena);
+    const struct bytes name =
+        GET_TEXT(autoscaler_metric_source(metric), ObjectMetricSource.metric.name);
     const struct doc *source = autoscaler_metric_source(metric);
     const struct doc *described = GET(source, ObjectMetricSource.describedObject);
     bool is_of_pods = TEXT_IS(metric, MetricSpec.type, "Pods");
@@ -130,7 +160,7 @@ enum err metric_query_path(const struct view *view, struct bytes namespace,
         add_segment(&path, namespace);
         add(&path, is_of_pods ? "/pods/%2A" : "");
     }
-    add_segment(&path, GET_TEXT(source, ObjectMetricSource.metric.name));
+    add_segment(&path, is_external ? lower_case(name, arena) : name);
     if (is_of_pods) {
         add_selector(&path, "labelSelector", pods);
     }

@@ -188,6 +188,18 @@ TEST_WITH(a_pending_metric_delays_only_scaling_down, setup, teardown)
     assert_replicas(5);
 }
 
+TEST_WITH(an_old_sample_does_not_scale_down, setup, teardown)
+{
+    put_target(3);
+    put_autoscaler("behavior: {scaleDown: {stabilizationWindowSeconds: 45}}, ", QUEUE("a"));
+    put_samples(30, MISSING, 0);
+    put_samples(10, MISSING, 0);
+    crew_rig_wait(&rig, 70000);
+    assert_replicas(3);
+    put_samples(10, MISSING, 0);
+    assert_replicas(1);
+}
+
 TEST_WITH(a_metric_beyond_the_limit_is_reported, setup, teardown)
 {
     struct bytes metrics = bytes_of_string(QUEUE("last"));

@@ -32,7 +32,7 @@ static void pack(struct buffer *out, const struct doc *metric, const char *answe
     assert_int_equal(pack_writer_result(&writer), ERR_OK);
 }
 
-static int64_t unready;
+static int64_t unready, missing;
 
 /* Return the desired replicas for `current` pods, or -1. `text` gets the status value or the
  * error. */
@@ -45,7 +45,7 @@ static int64_t count(const char *metric_json, const char *answer, int64_t curren
     struct bytes name_texts[PODS];
     struct autoscaler_metric metric = {.pods = pods,
         .names = name_texts,
-        .pods_count = (uint32_t)current,
+        .pods_count = (uint32_t)(current - missing),
         .ready = current - unready,
         .current = current,
         .more = TENTH,
@@ -162,4 +162,30 @@ TEST(the_oldest_timestamp_counts_within_bounds)
             doc_json_decode(bytes_of_string(cases[i].answer), &arena, &doc, NULL), ERR_OK);
         assert_int_equal(autoscaler_metric_time(&doc, 50000), cases[i].taken_ms);
     }
+}
+
+TEST(responses_and_targets_are_read_as_in_kubernetes)
+{
+    char text[200];
+
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS("{\"value\":20}"), 2, text), 4);
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS("{\"value\":2.5}"), 4, text), 1);
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS("{\"value\":[]}"), 4, text), -1);
+    assert_int_equal(
+        count(OBJECT("\"value\":\"10\""), ITEMS(VALUE("1") "," VALUE("9")), 2, text), -1);
+    assert_int_equal(count(OBJECT("\"type\":\"Value\",\"value\":\"10\",\"averageValue\":\"1\""),
+                         ITEMS(VALUE("10")), 2, text),
+        2);
+}
+
+TEST(a_value_needs_pods_unless_it_is_on_target)
+{
+    char text[200];
+
+    unready = missing = 4;
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS(VALUE("15")), 4, text), -1);
+    assert_non_null(strstr(text, "no pods returned by selector"));
+    assert_int_equal(count(EXTERNAL("\"value\":\"10\""), ITEMS(VALUE("10")), 4, text), 4);
+    assert_int_equal(count(EXTERNAL("\"averageValue\":\"10\""), ITEMS(VALUE("15")), 4, text), 2);
+    unready = missing = 0;
 }

@@ -90,3 +90,16 @@ TEST_WITH(metrics_have_the_paths_of_their_apis, setup, teardown)
         ERR_OK,
         "/apis/external.metrics.k8s.io/v1beta1/namespaces/one/queue%20length?labelSelector=a%3Db");
 }
+
+TEST_WITH(an_external_name_is_sent_in_lower_case_to_an_available_version, setup, teardown)
+{
+    register_group("{apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: "
+                   "v1beta2.external.metrics.k8s.io}, status: {conditions: [{type: Available, "
+                   "status: 'False'}]}}");
+    assert_path(
+        EXTERNAL("Depth"), ERR_OK, "/apis/external.metrics.k8s.io/v1beta2/namespaces/one/depth");
+    register_group("{apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: "
+                   "v1beta1.external.metrics.k8s.io}}");
+    assert_path(
+        EXTERNAL("Depth"), ERR_OK, "/apis/external.metrics.k8s.io/v1beta1/namespaces/one/depth");
+}
