@@ -17,7 +17,7 @@ import time
 import urllib.parse
 from typing import Any, Callable, Dict, Iterator, List, TextIO, Tuple
 
-from bench.month import baseline, templates
+from bench.month import baseline, read_only_copy, templates
 from bench.support.servers import Server
 from tests import ROOT
 from tests.e2e import server_group
@@ -27,7 +27,7 @@ from tests.programs import harness
 RECKON = str(ROOT / "build/release/reckon")
 GENERATOR = str(ROOT / "build/release/bench/bench_month")
 NAMESPACES, HOUR = 200, 58000  # As generated; the changes in an hour.
-PARTS = ["queries", "restart", "verify", "baseline", "backup", "redact", "join"]
+PARTS = ["copy", "queries", "restart", "verify", "baseline", "backup", "redact", "join"]
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 Request = Tuple[str, str, Any]
 
@@ -103,7 +103,7 @@ class Benchmark:
         return sum(one.stat().st_size for one in folder.iterdir()) / 1e6
 
     @contextlib.contextmanager
-    def serving(self) -> Iterator[Server]:
+    def serving(self, *flags: str) -> Iterator[Server]:
         # Pages that another cgroup has cached would not count against the limit.
         with open(self.data + "/archive", "rb") as archive:
             os.fsync(archive.fileno())
@@ -113,7 +113,7 @@ class Benchmark:
             limited.write_text('#!/bin/sh\necho $$ >%s/cgroup.procs && exec %s "$@"\n'
                                % (cgroup, RECKON))
             limited.chmod(0o755)
-            with server_group.Group(limited, str(self.folder)) as group:
+            with server_group.Group(limited, str(self.folder), *flags) as group:
                 group.begin(1)
                 yield Server(group, 6443, 1)
 
@@ -174,6 +174,12 @@ class Benchmark:
                 self.timed("snapshot save", lambda: server.api_cpu() + children_cpu()):
             subprocess.run([RECKON, "snapshot", "save", str(path), "--data", self.data], check=True)
         path.unlink()
+
+    def copy(self) -> None:
+        first = self.first + 100  # The backup starts a little later than the log.
+        read_only_copy.measure(self, RECKON, lambda dice: questions(
+            "team-%03d" % dice.randrange(NAMESPACES), first,
+            first + dice.randrange(1, self.options.changes - 100)), reports(first))
 
     def has_value(self, value: str) -> bool:
         return subprocess.run(["grep", "-rqF", value, self.data], check=False).returncode == 0

@@ -13,6 +13,7 @@
 #include "base/shown_text.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "state/copy_marker.h"
 
 enum { GZIP_SIZE_MIN = 128 << 10 }; /* The same threshold as in kube-apiserver. */
 
@@ -232,6 +233,12 @@ void exchange_fail_err(struct exchange *exchange, enum err err)
     /* After a successful write, the error must not claim that the request exceeded a limit. */
     bool is_written = exchange->write.is_committed && exchange->write.result == ERR_OK;
 
+    if (err == ERR_UNAVAILABLE && copy_marker_find(exchange->shared->window.view) != NULL) {
+        exchange_refuse(exchange, 403, "Forbidden",
+            "a read-only copy has no encryption key: reckon history shows the names and sizes of "
+            "encrypted values");
+        return;
+    }
     exchange_fail(exchange, is_written ? failure_of(&exchange->arena, err)
                                        : limit_failure_of(&exchange->arena, err, NULL));
 }

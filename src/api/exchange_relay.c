@@ -12,6 +12,7 @@
 #include "base/compression.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "state/copy_marker.h"
 #include "state/fork.h"
 #include "state/mirror.h"
 
@@ -404,6 +405,11 @@ static bool is_refused(struct exchange *exchange)
 {
     struct fork_origin origin;
 
+    if (copy_marker_find(exchange->shared->window.view) != NULL) {
+        exchange_refuse(exchange, 503, "ServiceUnavailable",
+            "this is a read-only copy: it makes no outgoing connections");
+        return true;
+    }
     if (view_is_mirror(exchange->shared->window.view)) {
         exchange_refuse(exchange, 503, "ServiceUnavailable",
             "this is a mirror: it does not connect to nodes, pods or aggregated API servers");

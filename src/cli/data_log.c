@@ -8,10 +8,12 @@
 
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "history/coverage/coverage_start.h"
 #include "log/archive_lmdb.h"
 #include "log/journal.h"
 #include "log/repair/watermark.h"
+#include "server/copy/history_copy.h"
 
 /* -- Opening ----------------------------------------------------------------------------------- */
 
@@ -35,19 +37,13 @@ static enum err take_lock(struct data_log *data_log, struct error *error)
     return err;
 }
 
-static enum err open_archive(struct data_log *data_log, struct error *error)
+static enum err read_marks(struct data_log *data_log, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer configuration = {0};
     AUTO(buffer_deinit) struct buffer image_configuration = {0};
     uint64_t configuration_index;
-    enum err err =
-        data_log->is_salvaging
-            ? archive_lmdb_open_damaged(data_log->env, data_log->dir, &data_log->archive, error)
-            : data_log->ops->open(data_log->env, data_log->dir, true, &data_log->archive, error);
+    enum err err;
 
-    if (err != ERR_OK) {
-        return err;
-    }
     buffer_init(&configuration, ARCHIVE_CONFIGURATION_MAX);
     buffer_init(&image_configuration, ARCHIVE_CONFIGURATION_MAX);
     err = data_log->ops->get_marks(data_log->archive, &data_log->mark, &data_log->journal,
@@ -65,6 +61,14 @@ static enum err open_archive(struct data_log *data_log, struct error *error)
         return error_set(error, err, "%s/archive: %s", data_log->dir, err_text(err));
     }
     return ERR_OK;
+}
+
+static enum err open_archive(struct data_log *data_log, struct error *error)
+{
+    TRY(data_log->is_salvaging
+            ? archive_lmdb_open_damaged(data_log->env, data_log->dir, &data_log->archive, error)
+            : data_log->ops->open(data_log->env, data_log->dir, true, &data_log->archive, error));
+    return read_marks(data_log, error);
 }
 
 static void drop_tail(struct data_log *data_log)
@@ -136,10 +140,27 @@ static enum err read_journal(struct data_log *data_log, struct error *error)
     return err;
 }
 
-static enum err open_all(struct data_log *data_log, struct error *error)
+static enum err open_copy(struct data_log *data_log, const struct when *when, struct error *error)
 {
-    enum err err = take_lock(data_log, error);
+    TRY(history_copy_open(data_log->env, data_log->dir, &data_log->copy, error));
+    data_log->part = &data_log->copy->parts[history_copy_find(data_log->copy, when)];
+    if (when == NULL && data_log->copy->count > 1) {
+        trace(TRACE_WARNING, "copy",
+            "reading only %s, the newest of %zu parts; --data can name another",
+            data_log->part->dir, data_log->copy->count);
+    }
+    data_log->archive = data_log->part->log.archive;
+    return read_marks(data_log, error);
+}
 
+static enum err open_all(struct data_log *data_log, const struct when *when, struct error *error)
+{
+    enum err err;
+
+    if (history_copy_exists(data_log->env, data_log->dir)) {
+        return open_copy(data_log, when, error);
+    }
+    err = take_lock(data_log, error);
     if (err == ERR_OK) {
         err = open_archive(data_log, error);
     }
@@ -149,8 +170,14 @@ static enum err open_all(struct data_log *data_log, struct error *error)
 enum err data_log_open(
     struct env *env, const char *dir, struct data_log *data_log, struct error *error)
 {
+    return data_log_open_at(env, dir, NULL, data_log, error);
+}
+
+enum err data_log_open_at(struct env *env, const char *dir, const struct when *when,
+    struct data_log *data_log, struct error *error)
+{
     *data_log = (struct data_log){.env = env, .dir = dir, .ops = &archive_lmdb_ops};
-    return open_all(data_log, error);
+    return open_all(data_log, when, error);
 }
 
 enum err data_log_open_damaged(
@@ -158,13 +185,17 @@ enum err data_log_open_damaged(
 {
     *data_log =
         (struct data_log){.env = env, .dir = dir, .ops = &archive_lmdb_ops, .is_salvaging = true};
-    return open_all(data_log, error);
+    return open_all(data_log, NULL, error);
 }
 
 void data_log_close(struct data_log *data_log)
 {
     drop_tail(data_log);
     free(data_log->tail);
+    if (data_log->copy != NULL) {
+        history_copy_close(&data_log->copy);
+        data_log->archive = NULL;
+    }
     if (data_log->archive != NULL) {
         data_log->ops->close(&data_log->archive);
     }
@@ -296,6 +327,9 @@ enum err data_log_read(struct data_log *data_log, uint64_t from, uint64_t to, da
 
 struct past_log data_log_read_past(const struct data_log *data_log)
 {
+    if (data_log->part != NULL) {
+        return data_log->part->log;
+    }
     return (struct past_log){.ops = data_log->ops,
         .archive = data_log->archive,
         .tail = data_log->tail,

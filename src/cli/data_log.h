@@ -13,6 +13,10 @@
 #include "history/replay/past_log.h"
 #include "log/archive.h"
 
+struct copy_part;
+struct history_copy;
+struct when;
+
 struct data_log {
     struct env *env;
     const char *dir; /* The caller's. */
@@ -33,11 +37,18 @@ struct data_log {
     struct error loss;
     bool has_watermark; /* False if a version before 0.6.0 was the last to write the directory. */
     bool lacks_history; /* Another server may have older entries. */
+    /* Set if the directory is a read-only copy, of which this is one part. It has no journal. */
+    struct history_copy *copy;
+    struct copy_part *part;
 };
 
 /* ERR_BUSY: a server has the directory open; ERR_NOT_FOUND: there is no log; ERR_CORRUPT. */
 MUST_USE enum err data_log_open(
     struct env *env, const char *dir, struct data_log *data_log, struct error *error);
+
+/* The same, but of a read-only copy it opens the part that has `when` instead of the newest. */
+MUST_USE enum err data_log_open_at(struct env *env, const char *dir, const struct when *when,
+    struct data_log *data_log, struct error *error);
 
 /* The same where something may be wrong that would keep data_log_open() from it: for whoever checks
  * each entry. data_log_read() then gives those of a damaged record one by one. */

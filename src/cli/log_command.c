@@ -16,6 +16,7 @@
 #include "cli/history/log/log_decisions.h"
 #include "cli/history/log/log_outcome.h"
 #include "cli/history/log/named_entry.h"
+#include "cli/history/log/proof_command.h"
 #include "cli/history/log/since_file.h"
 #include "cli/history/queries/coverage_notes.h"
 #include "cli/history/redact/erasure_survey.h"
@@ -374,9 +375,27 @@ static enum err verify_entry(
     return log_verify_step(data, entry, error);
 }
 
+/* The log's own origin, if a checkpoint needs it. Without it, every mismatch counts as damage. */
+static struct bytes find_origin(
+    const struct arguments *arguments, const struct since_file *since, struct buffer *note)
+{
+    struct checkpoint own = {0};
+    bool has_timeline = false;
+
+    for (size_t i = 0; i < since->count; i++) {
+        has_timeline |= checkpoint_cluster(&since->list[i]).size < since->list[i].origin.size;
+    }
+    return has_timeline &&
+                   proof_command_checkpoint(arguments, note, &(struct error){0}) == ERR_OK &&
+                   checkpoint_decode(buffer_bytes(note), &own) == ERR_OK
+               ? own.origin
+               : bytes_of(NULL, 0);
+}
+
 enum exit_code run_log_verify(const struct arguments *arguments)
 {
     AUTO(since_file_deinit) struct since_file since = {0};
+    AUTO(buffer_deinit) struct buffer note = {.size_max = NOTE_SIZE_MAX};
     struct error error = {0};
     struct log_verify verify = {0};
     struct walk walk = {.arguments = arguments,
@@ -393,12 +412,13 @@ enum exit_code run_log_verify(const struct arguments *arguments)
         }
         verify.since = since.list;
         verify.since_count = since.count;
+        verify.origin = find_origin(arguments, &since, &note);
     }
     progress_init(&walk.progress, "verifying", 0);
     code = walk_log(&walk);
     if (code == EXIT_CODE_OK && log_verify_end(&verify, &error) != ERR_OK) {
         fprintf(stderr, "reckon log verify: %s\n", error.text);
-        return EXIT_CODE_DAMAGED;
+        return error.code == ERR_CONFLICT ? EXIT_CODE_FAILED : EXIT_CODE_DAMAGED;
     }
     if (code != EXIT_CODE_OK) {
         if (verify.index != 0) {

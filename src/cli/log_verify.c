@@ -3,6 +3,9 @@
 
 #include <inttypes.h>
 
+#include "base/text.h"
+#include "base/try.h"
+
 static enum err check_header(
     const struct archive_entry *entry, struct entry_header *out_header, struct error *error)
 {
@@ -81,6 +84,7 @@ enum err log_verify_compare(struct log_verify *verify, uint64_t index, struct er
         const struct merkle_hash hash = merkle_row_root(&verify->row);
 
         if (memcmp(&hash, &verify->since[verify->since_next].root, sizeof hash) != 0) {
+            TRY(log_verify_check_branch(&verify->since[verify->since_next], verify->origin, error));
             return error_set(error, ERR_CORRUPT,
                 "entries 1 to %" PRIu64 " do not match the checkpoint: the log was rewritten",
                 index);
@@ -126,8 +130,25 @@ enum err log_verify_step(
     return ERR_OK;
 }
 
+enum err log_verify_check_branch(
+    const struct checkpoint *checkpoint, struct bytes origin, struct error *error)
+{
+    const size_t skipped = checkpoint_cluster(checkpoint).size + 1;
+
+    if (!checkpoint_is_of_branch(checkpoint, origin)) {
+        return ERR_OK;
+    }
+    return error_set(error, ERR_CONFLICT,
+        "the checkpoint is from a restored cluster (%.*s), and this log is on another timeline: "
+        "check it against that cluster",
+        TEXT_OF(bytes_of(checkpoint->origin.base + skipped, checkpoint->origin.size - skipped)));
+}
+
 enum err log_verify_end(const struct log_verify *verify, struct error *error)
 {
+    if (verify->since_next < verify->since_count) {
+        TRY(log_verify_check_branch(&verify->since[verify->since_next], verify->origin, error));
+    }
     return verify->since_next == verify->since_count
                ? ERR_OK
                : error_set(error, ERR_CORRUPT,

@@ -28,13 +28,15 @@ struct log_verify {
     /* May be set at the beginning: what the log was once, in the order of their sizes. */
     const struct checkpoint *since;
     size_t since_count;
+    struct bytes origin;   /* Of this log's own checkpoints; empty: unknown. */
     uint64_t hashed;       /* Entries that are known only by their hashes (verify_prefix.h). */
     size_t since_skipped;  /* Checkpoints among those that could not be compared. */
     size_t since_next;     /* Private: the first that was not compared yet. */
     struct merkle_row row; /* Private. */
 };
 
-/* A zeroed struct begins. Check the next entry: ERR_CORRUPT says which entry and what is wrong. */
+/* A zeroed struct begins. Check the next entry: ERR_CORRUPT says which entry and what is wrong.
+ * ERR_CONFLICT: a checkpoint is that of a cluster which was restored from this log. */
 MUST_USE enum err log_verify_step(
     struct log_verify *verify, const struct archive_entry *entry, struct error *error);
 
@@ -45,6 +47,11 @@ MUST_USE enum err log_verify_leaf(
 /* Compare the checkpoints of `index` entries with `row`, which has that many. */
 MUST_USE enum err log_verify_compare(
     struct log_verify *verify, uint64_t index, struct error *error);
+
+/* If a checkpoint that does not match the log with `origin` is that of a restored cluster, say so
+ * with ERR_CONFLICT. */
+MUST_USE enum err log_verify_check_branch(
+    const struct checkpoint *checkpoint, struct bytes origin, struct error *error);
 
 /* After the last entry: ERR_CORRUPT where the checkpoint knows of more. */
 MUST_USE enum err log_verify_end(const struct log_verify *verify, struct error *error);

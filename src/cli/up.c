@@ -722,6 +722,7 @@ static enum err begin(struct up *up, struct error *error)
         .record = &up->record,
         .registry = up->options.registry,
         .service_cidr = up->options.service_cidr,
+        .backup_to = up->options.backup_to,
         .certificate_minutes = up->options.certificate_minutes};
     for (unsigned i = 1; i <= up->servers && err == ERR_OK; i++) {
         err = add_member(up, UP_MEMBER_SERVER, i, error);

@@ -38,6 +38,7 @@ struct up_options {
                                data directory; NULL: none. */
     uint16_t registry;      /* Port of the bridge that nodes find on their loopback; 0: none. */
     const char *service_cidr;     /* As of server.h. */
+    const char *backup_to;        /* NULL: no continuous backup. */
     uint64_t certificate_minutes; /* How long certificates last; 0: as of servers. */
     const char *program;          /* Path of reckon; NULL: what runs now. */
     /* A step was made: a sentence for people. */

@@ -88,6 +88,7 @@ static enum exit_code run_until_stopped(struct running *running, const struct ar
         .kubeconfig = arguments->kubeconfig,
         .registry = (uint16_t)arguments->registry,
         .service_cidr = arguments->service_cidr,
+        .backup_to = arguments->backup_to,
         .certificate_minutes = arguments->certificate_minutes,
         .on_progress = on_progress,
         .on_ready = on_ready,

@@ -85,6 +85,9 @@ static void say_server(struct up_member *member, const struct up_member_options 
     if (options->service_cidr != NULL) {
         add(&words, "--service-cidr", options->service_cidr);
     }
+    if (options->backup_to != NULL) {
+        add(&words, "--backup-to", options->backup_to);
+    }
     if (options->certificate_minutes != 0) {
         snprintf(member->certificate_minutes, sizeof member->certificate_minutes, "%" PRIu64,
             options->certificate_minutes);

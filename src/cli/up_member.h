@@ -41,6 +41,7 @@ struct up_member_options {
     const struct up_record *record;
     uint16_t registry;            /* 0: none. */
     const char *service_cidr;     /* NULL: the usual one. */
+    const char *backup_to;        /* NULL: no continuous backup. */
     uint64_t certificate_minutes; /* 0: as of servers. */
 };
 

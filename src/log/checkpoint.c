@@ -46,3 +46,36 @@ enum err checkpoint_decode(struct bytes text, struct checkpoint *out_checkpoint)
     *out_checkpoint = checkpoint;
     return ERR_OK;
 }
+
+struct bytes checkpoint_cluster(const struct checkpoint *checkpoint)
+{
+    const struct bytes origin = checkpoint->origin;
+    const uint8_t *found = origin.size == 0 ? NULL
+                                            : memmem(origin.base, origin.size, CHECKPOINT_TIMELINE,
+                                                  sizeof CHECKPOINT_TIMELINE - 1);
+
+    return found != NULL ? bytes_of(origin.base, (size_t)(found - origin.base)) : origin;
+}
+
+/* The number of the origin's timeline; 0 if it names none. */
+static uint64_t timeline_of(const struct checkpoint *checkpoint)
+{
+    const size_t skipped = checkpoint_cluster(checkpoint).size + sizeof CHECKPOINT_TIMELINE - 1;
+    struct bytes rest, digits = {0};
+    uint64_t number = 0;
+
+    if (skipped >= checkpoint->origin.size) {
+        return 0;
+    }
+    rest = bytes_of(checkpoint->origin.base + skipped, checkpoint->origin.size - skipped);
+    return text_next(&rest, '-', &digits) && text_read_uint(digits, &number) ? number : 0;
+}
+
+bool checkpoint_is_of_branch(const struct checkpoint *checkpoint, struct bytes origin)
+{
+    const struct checkpoint own = {.origin = origin};
+
+    return timeline_of(checkpoint) != 0 && timeline_of(checkpoint) >= timeline_of(&own) &&
+           !bytes_are_equal(checkpoint->origin, origin) &&
+           bytes_are_equal(checkpoint_cluster(checkpoint), checkpoint_cluster(&own));
+}

@@ -10,6 +10,9 @@
 
 #include "log/merkle.h"
 
+/* After a restore, the log is another one. Its origin continues with this and the timeline's ID. */
+#define CHECKPOINT_TIMELINE "/timeline-"
+
 struct checkpoint {
     struct bytes origin; /* Identifies the log by the name of its signing key. */
     uint64_t size;       /* The number of entries. */
@@ -21,5 +24,12 @@ MUST_USE enum err checkpoint_encode(const struct checkpoint *checkpoint, struct 
 
 /* Parse the first three lines and ignore the rest. `origin` points into `text`. ERR_MALFORMED. */
 MUST_USE enum err checkpoint_decode(struct bytes text, struct checkpoint *out_checkpoint);
+
+/* The origin without a timeline. */
+struct bytes checkpoint_cluster(const struct checkpoint *checkpoint);
+
+/* Whether the checkpoint is that of another restored timeline of the same cluster, which is not
+ * older than the log with `origin`. The two may then differ although that log was not rewritten. */
+bool checkpoint_is_of_branch(const struct checkpoint *checkpoint, struct bytes origin);
 
 #endif

@@ -14,6 +14,7 @@
 #include "log/members.h"
 #include "log/retention/backup_hold.h"
 #include "server/adopt/adopted_keys.h"
+#include "server/copy/history_copy.h"
 #include "server/data_dir.h"
 #include "server/repair/cluster_traces.h"
 
@@ -211,6 +212,10 @@ static enum err open_store(struct server *server, struct error *error)
         .is_replayable = true,
         .rebuilds = true};
 
+    if (history_copy_exists(server->env, server->options.dir)) {
+        return error_set(error, ERR_INVALID, "%s is a read-only copy: use reckon copy serve",
+            server->options.dir);
+    }
     TRY(data_dir_make(server->env, server->options.dir, error));
     time_guard_init(&server->clock, server->env, server->options.dir, server->options.audit);
     TRY(store_open(server->env, &options, &server->store, &server->start, error));

@@ -7,6 +7,7 @@
 #include "schema/history/history_field.h"
 #include "schema/moment.h"
 #include "schema/tree.h"
+#include "state/copy_marker.h"
 #include "state/fork.h"
 #include "state/object_peek.h"
 
@@ -37,7 +38,7 @@ struct bytes mirror_rbac_problem(const struct view *view)
 
 bool view_is_copy(const struct view *view)
 {
-    return view_is_fork(view, NULL) || view_is_mirror(view);
+    return view_is_fork(view, NULL) || view_is_mirror(view) || copy_marker_find(view) != NULL;
 }
 
 enum err mirror_read(const struct view *view, struct arena *arena, struct doc *out_status)

@@ -296,7 +296,8 @@ static void prove(struct past *past)
 
         snprintf(path, sizeof path, has_since ? "proof/%" PRIu64 "/%" PRIu64 : "proof/%" PRIu64,
             entry, past->moments_count / 2 + 1);
-        CHECK(prover_respond(&log, key, bytes_of_string(path), &proof, &error) == ERR_OK);
+        CHECK(prover_respond(&log, &(struct prover_signer){.key = key}, bytes_of_string(path),
+                  &proof, &error) == ERR_OK);
         CHECK(inclusion_proof_decode(buffer_bytes(&proof), &arena, &inclusion_proof, &error) ==
               ERR_OK);
         CHECK(inclusion_proof_check(&inclusion_proof, key, &whole, &since, &error) == ERR_OK);

@@ -43,7 +43,7 @@ MAY_INCLUDE = {
             "history/releases/helm_payload",
             "history/fork", "history/query/query", "state/view", "state/command", "state/change",
             "state/object", "state/level", "state/origin", "state/when", "state/fork",
-            "state/mirror", "state/incarnation_key",
+            "state/mirror", "state/incarnation_key", "state/copy_marker",
             "state/image", "state/registry"],
     "controllers": ["base", "schema", "writer", "state/view", "state/command", "state/change",
                     "state/object", "state/level", "state/origin", "state/fork", "state/occupancy",

@@ -11,6 +11,7 @@
 #include "history/breakage/breakage_access.h"
 #include "history/coverage/coverage.h"
 #include "schema/history/history_field.h"
+#include "state/copy_marker.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
@@ -65,11 +66,36 @@ static void warn_of_refusal(struct exchange *exchange, const struct object *mirr
     }
 }
 
+/* Queries state the end of a copy in their coverage. */
+static bool allow_on_copy(struct exchange *exchange, const struct object *marker)
+{
+    const struct when *when = &exchange->past.when;
+    struct doc end;
+
+    if (is_write(exchange) ||
+        (exchange->route.place == ROUTE_RECORD && text_is(exchange->head.method, "POST") &&
+            !text_is(exchange->route.document, "backtest"))) {
+        return exchange_reject(
+            exchange, 405, "MethodNotAllowed", "this is a read-only copy of a cluster's history");
+    }
+    if (exchange->route.place == ROUTE_OBJECTS &&
+        doc_msgpack_decode(object_body(marker), &exchange->arena, &end, NULL) == ERR_OK &&
+        (!exchange->past.is_asked ||
+            (when->revision == 0 && when->time_ms > (uint64_t)tree_at(&end, "time")->integer))) {
+        exchange_warn(exchange, tree_text(&end, "message"));
+    }
+    return true;
+}
+
 bool exchange_mirror_allow(struct exchange *exchange)
 {
+    const struct object *copy = copy_marker_find(exchange->shared->window.view);
     const struct object *mirror = mirror_find(exchange->shared->window.view);
     struct bytes since;
 
+    if (copy != NULL && exchange->stage == NULL) {
+        return allow_on_copy(exchange, copy);
+    }
     if (mirror == NULL || exchange->stage != NULL) {
         return true;
     }

@@ -54,6 +54,12 @@ MUST_USE enum err backup_source_parts(struct backup_source *source, const struct
 MUST_USE enum err backup_source_hashes(struct backup_source *source, const struct backup_name *name,
     backup_part_fn on_part, void *data, struct error *error);
 
+/* Store them in an archive that starts after entry `base`. Damaged hashes only cause a warning,
+ * because they must not prevent the restore of the data. */
+MUST_USE enum err backup_source_store_hashes(struct backup_source *source,
+    const struct backup_name *snapshot, uint64_t base, struct archive *archive,
+    struct error *error);
+
 /*
  * Pass the entries after `mark` up to `last` to `on_entry`, and advance `mark` over each. The hash
  * chain, the revisions and the hashes of the bodies are checked, and so is each snapshot's place in

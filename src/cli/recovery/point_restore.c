@@ -246,39 +246,6 @@ static enum err apply_rotation(struct restoring *restoring, const char *dir, str
 
 /* -- Merkle hashes ----------------------------------------------------------------------------- */
 
-/* The restored entries yield their own hashes, but retention must keep those of checkpoints. */
-static enum err on_tile_read(void *data, const struct tree_tile *tile, struct bytes hashes)
-{
-    struct restoring *restoring = data;
-
-    if (tile->level == 0) {
-        TRY(ops->tree_mark(restoring->archive, tile->number));
-    }
-    return tile->level == 1 || tile->number * MERKLE_SPAN < restoring->range.base.index
-               ? tree_transfer_put(restoring->archive, tile, hashes)
-               : ERR_OK;
-}
-
-static enum err on_hashes_read(void *data, struct bytes part)
-{
-    return backup_hashes_decode(part, on_tile_read, data);
-}
-
-/* Damaged hashes do not prevent the restore of the data. */
-static enum err store_hashes(
-    struct restoring *restoring, const struct backup_name *name, struct error *error)
-{
-    struct error failure = {0};
-    enum err err =
-        backup_source_hashes(&restoring->source, name, on_hashes_read, restoring, &failure);
-
-    if (failure.code == ERR_CORRUPT) {
-        fprintf(stderr, "Warning: %s. It holds Merkle hashes for proofs.\n", failure.text);
-        return ERR_OK;
-    }
-    return failure.code != ERR_OK ? error_set(error, err, "%s", failure.text) : err;
-}
-
 static enum err store_tree(struct restoring *restoring, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer inventory = {.size_max = BACKUP_OBJECT_MAX};
@@ -286,10 +253,12 @@ static enum err store_tree(struct restoring *restoring, struct error *error)
     enum err err;
 
     if (base->index != 0) {
-        TRY(store_hashes(restoring, base, error));
+        TRY(backup_source_store_hashes(
+            &restoring->source, base, base->index, restoring->archive, error));
     }
     if (restoring->start.index > base->index) {
-        TRY(store_hashes(restoring, &restoring->start, error));
+        TRY(backup_source_store_hashes(
+            &restoring->source, &restoring->start, base->index, restoring->archive, error));
     }
     err = tree_transfer_list(restoring->archive, &inventory);
     restoring->has_hashes = inventory.size > 0;
@@ -539,7 +508,7 @@ static enum err begin_timeline(struct restoring *restoring)
         .number = last_revision(&source->catalog),
         .time_ms = env_wall_ms(source->env),
         .link = source->timeline};
-    err = backup_timeline_encode(&restoring->timeline, &record);
+    err = backup_timeline_encode_restored(&restoring->timeline, &record);
     options.view = view;
     options.timeline = buffer_bytes(&record);
     options.server_id = identity.server_id =

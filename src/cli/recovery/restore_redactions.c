@@ -2,7 +2,6 @@
 #include "cli/recovery/restore_redactions.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/auto.h"
 #include "base/shown_text.h"
@@ -15,11 +14,10 @@
 #include "log/archive_lmdb.h"
 #include "log/client.h"
 #include "log/erasure/archive_erasure.h"
-#include "log/purge.h"
 #include "server/backup/backup_archive.h"
 #include "server/backup/backup_image.h"
 
-enum { BATCH_SIZE = ENTRY_BODY_MAX / 4, LINE_SIZE_MAX = 1 << 20 };
+enum { LINE_SIZE_MAX = 1 << 20 };
 
 static const struct archive_ops *const ops = &archive_lmdb_ops;
 
@@ -75,10 +73,15 @@ enum err restore_redactions_store_state(
 
 /* -- The history ------------------------------------------------------------------------------- */
 
-/* `body` begins with room for the salt. */
-static enum err append_command(
-    struct env *env, struct archive *archive, enum command_kind kind, struct buffer *body)
+struct appending {
+    struct env *env;
+    struct archive *archive;
+};
+
+static enum err append_command(void *data, enum command_kind kind, struct buffer *body)
 {
+    struct env *env = ((struct appending *)data)->env;
+    struct archive *archive = ((struct appending *)data)->archive;
     AUTO(buffer_deinit) struct buffer members = {.size_max = ARCHIVE_CONFIGURATION_MAX};
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = ENTRY_HEADER_MAX};
     AUTO(run_unref) struct run *run = run_create(0);
@@ -107,69 +110,6 @@ static enum err append_command(
         archive, &(struct archive_piece){.run = run, .count = 1}, 1, &journal, &mark);
 }
 
-/* Append one entry with as many of the items as fit, and advance `*next`. */
-static enum err append_batch(
-    struct env *env, struct archive *archive, const struct buffer *all, size_t *next)
-{
-    static const uint8_t salt[ENTRY_SALT_SIZE];
-    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
-    const struct backup_redaction *items = (const void *)all->base;
-    const bool has_masks = items[*next].index == 0;
-    struct tombstone_mask masks[PURGE_MAX];
-    struct purge purge = {.has_taken = true};
-    enum err err = buffer_append(&body, salt, sizeof salt);
-
-    for (size_t size = 0; *next < all->size / sizeof *items && purge.count < PURGE_MAX; ++*next) {
-        const struct backup_redaction *item = &items[*next];
-
-        size += item->body.size;
-        if (purge.count > 0 && size > BATCH_SIZE) {
-            break;
-        }
-        masks[purge.count] = item->mask;
-        purge.indices[purge.count] = item->index;
-        purge.taken[purge.count++] = item->body;
-    }
-    TRY(err);
-    TRY(has_masks ? tombstone_encode(masks, purge.count, &body) : purge_encode(&purge, &body));
-    return append_command(env, archive, has_masks ? COMMAND_ORIGIN : COMMAND_REDACTION, &body);
-}
-
-static int compare_items(const void *first, const void *second)
-{
-    const struct backup_redaction *one = first, *other = second;
-
-    return (one->index > other->index) - (one->index < other->index);
-}
-
-static enum err append_missing(const struct map *map, struct env *env, struct archive *archive,
-    const struct archive_mark *restored)
-{
-    AUTO(buffer_deinit) struct buffer items = {.size_max = BACKUP_REDACTIONS_MAX};
-    const struct backup_redaction *item;
-    uint32_t cursor = 0;
-    enum err err = ERR_OK;
-
-    while (err == ERR_OK && (item = backup_redactions_next(map, &cursor)) != NULL) {
-        if (!item->place.is_restored && item->index <= restored->index &&
-            item->mask.from < restored->revision_next) {
-            struct backup_redaction copy = *item;
-
-            copy.mask.to =
-                copy.mask.to < restored->revision_next ? copy.mask.to : restored->revision_next - 1;
-            err = buffer_append(&items, &copy, sizeof copy);
-        }
-    }
-    if (items.size > 0) {
-        qsort(items.base, items.size / sizeof *item, sizeof *item, compare_items);
-    }
-    TRY(err);
-    for (size_t next = 0; next < items.size / sizeof *item;) {
-        TRY(append_batch(env, archive, &items, &next));
-    }
-    return ERR_OK;
-}
-
 /* A restored archive has at most one historical snapshot. */
 static enum err mask_oldest_state(struct archive *archive)
 {
@@ -190,8 +130,8 @@ enum err restore_redactions_apply(const struct backup_redactions *redactions, st
     uint32_t cursor = 0;
     enum err err;
 
-    TRY(append_missing(&redactions->masks, env, archive, restored));
-    TRY(append_missing(&redactions->entries, env, archive, restored));
+    TRY(backup_redactions_encode_missing(
+        redactions, restored, append_command, &(struct appending){env, archive}));
     while ((item = backup_redactions_next(&redactions->entries, &cursor)) != NULL) {
         err = item->index <= restored->index ? ops->purge_body(archive, item->index) : ERR_OK;
         if (err != ERR_GONE && err != ERR_INVALID) {

@@ -42,6 +42,9 @@ enum err stopped_server_open(
 
     *server = (struct stopped_server){0};
     TRY(data_log_open(env, dir, &server->log, error));
+    if (server->log.copy != NULL) {
+        return error_set(error, ERR_INVALID, "%s is a read-only copy, not a server's data", dir);
+    }
     server->last_index = data_log_last(&server->log);
     server->last_term = server->log.mark.term;
     err = read_archived_members(server);

@@ -40,6 +40,7 @@ struct history_query {
     struct query_releases *releases;
     /* Told what the result lacks (history/coverage/coverage.h); NULL: nobody is. */
     struct coverage *coverage;
+    const struct doc *omissions; /* What the caller knows that the log lacks; may be NULL. */
     /* Decode an object with its secrets decrypted; NULL: objects are used as stored. */
     enum err (*open)(void *data, const struct schema_kind *kind, const struct object *object,
         struct arena *arena, struct doc *out_doc);

@@ -418,6 +418,7 @@ enum err query_question_run(const struct query_question *question,
             .data = query.data},
         arena);
     if (err == ERR_OK) {
+        coverage_add_all(&coverage, query.omissions);
         err = answer_question(&run, out_result);
     }
     return explain(err, &run);

@@ -269,6 +269,7 @@ enum err query_question_fail_absent(
     struct coverage_period period;
 
     coverage_add_earlier(&whole, "it may be ");
+    coverage_add_all(&whole, run->query->omissions);
     TRY(coverage_find_period(&whole, NULL, NULL, &period));
     TRY(coverage_check_period(&whole, &period));
     return coverage_fail_absent(&whole, what, out_error);

@@ -254,16 +254,21 @@ uint64_t backup_timeline_next(uint64_t newest, uint32_t random)
     return ((newest >> 32) + 1) << 32 | random;
 }
 
-enum err backup_timeline_encode(const struct backup_name *timeline, struct buffer *out)
+static enum err encode_timeline(
+    const struct backup_name *timeline, bool has_origin, struct buffer *out)
 {
     struct pack_writer writer;
 
     pack_writer_init(&writer, out);
-    pack_write_map(&writer, 5);
+    pack_write_map(&writer, has_origin ? 6 : 5);
     pack_write_str(&writer, bytes_of_string("id"));
     pack_write_uint(&writer, timeline->timeline);
     pack_write_str(&writer, bytes_of_string("index"));
     pack_write_uint(&writer, timeline->index);
+    if (has_origin) {
+        pack_write_str(&writer, bytes_of_string("origin"));
+        pack_write_bool(&writer, true);
+    }
     pack_write_str(&writer, bytes_of_string("parent"));
     pack_write_uint(&writer, timeline->link);
     pack_write_str(&writer, bytes_of_string("seen"));
@@ -271,6 +276,24 @@ enum err backup_timeline_encode(const struct backup_name *timeline, struct buffe
     pack_write_str(&writer, bytes_of_string("time"));
     pack_write_uint(&writer, timeline->time_ms);
     return pack_writer_result(&writer);
+}
+
+enum err backup_timeline_encode(const struct backup_name *timeline, struct buffer *out)
+{
+    return encode_timeline(timeline, false, out);
+}
+
+enum err backup_timeline_encode_restored(const struct backup_name *timeline, struct buffer *out)
+{
+    return encode_timeline(timeline, true, out);
+}
+
+bool backup_timeline_has_origin(struct bytes body)
+{
+    struct pack_reader reader;
+
+    pack_reader_init(&reader, body);
+    return pack_enter(&reader, "origin") && pack_read_bool(&reader);
 }
 
 enum err backup_timeline_decode(struct bytes body, struct backup_name *out_timeline)

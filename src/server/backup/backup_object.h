@@ -111,6 +111,12 @@ uint64_t backup_timeline_next(uint64_t newest, uint32_t random);
 MUST_USE enum err backup_timeline_encode(const struct backup_name *timeline, struct buffer *out);
 MUST_USE enum err backup_timeline_decode(struct bytes body, struct backup_name *out_timeline);
 
+/* The same for a restored cluster, whose checkpoints then name the timeline in their origin. One
+ * that was restored before 0.10.0 keeps the origin by which its witness knows it. */
+MUST_USE enum err backup_timeline_encode_restored(
+    const struct backup_name *timeline, struct buffer *out);
+bool backup_timeline_has_origin(struct bytes body);
+
 /* -- The backup's lag -------------------------------------------------------------------------- */
 
 /* A replicated record that the timeline's writes since `since_ms` (wall clock) are not backed

@@ -80,6 +80,14 @@ struct backup_redaction *backup_redactions_find(
 MUST_USE enum err backup_redactions_replace(const struct backup_redactions *redactions,
     const struct archive_entry *entry, archive_entry_fn on_entry, void *data);
 
+/* `body` begins with zeros in place of the salt. */
+typedef enum err (*backup_redactions_body_fn)(
+    void *data, enum command_kind kind, struct buffer *body);
+
+/* Encode the entries that would record all that concerns a log up to `end`, and is not in it. */
+MUST_USE enum err backup_redactions_encode_missing(const struct backup_redactions *redactions,
+    const struct archive_mark *end, backup_redactions_body_fn on_body, void *data);
+
 /* Whether a mask may apply to the state at this revision. */
 bool backup_redactions_cover(const struct backup_redactions *redactions, uint64_t revision);
 

@@ -78,7 +78,8 @@ static enum err open_services(
     const struct prover_host_options prover = {.env = options->env,
         .store = options->store,
         .past_read = hosts->past_read,
-        .authority = options->authority};
+        .authority = options->authority,
+        .machine = options->machine};
     struct witness_keeper_options witness = {.env = options->env,
         .replica = options->replica,
         .target = options->witness,

@@ -23,7 +23,10 @@ struct charge {
 };
 
 struct past_host {
-    struct store *store;
+    struct store *store;                                /* NULL if the log is fixed. */
+    const struct past_log *fixed;                       /* Otherwise NULL. */
+    struct env_worker *workers[PAST_QUEUE_RUNNING_MAX]; /* For a fixed log. */
+    unsigned started;
     struct beacon stop;
     struct list running;
     struct list waiting; /* Oldest first; empty unless a job runs. */
@@ -47,6 +50,21 @@ enum err past_host_create(struct store *store, struct past_host **out_host)
     list_init(&host->waiting);
     list_init(&host->charges);
     *out_host = host;
+    return ERR_OK;
+}
+
+enum err past_host_create_fixed(
+    struct env *env, const struct past_log *log, struct past_host **out_host)
+{
+    AUTO(past_host_destroy) struct past_host *host = NULL;
+
+    TRY(past_host_create(NULL, &host));
+    host->fixed = log;
+    for (unsigned i = 0; i < PAST_QUEUE_RUNNING_MAX; i++) {
+        TRY(env_worker_create(env, "study", &host->workers[i]));
+    }
+    *out_host = host;
+    host = NULL;
     return ERR_OK;
 }
 
@@ -81,7 +99,7 @@ bool past_host_add_effects(struct past_host *host, const struct effects *earlier
 static void drop_log(struct past_job *job)
 {
     effects_deinit(&job->effects);
-    for (size_t i = 0; i < job->log.tail_count; i++) {
+    for (size_t i = 0; job->tail != NULL && i < job->log.tail_count; i++) {
         run_unref(&job->tail[i]);
     }
     free(job->tail);
@@ -133,7 +151,6 @@ static enum err run_job(
     }
     job->log.ops = ops;
     job->log.archive = archive;
-    job->log.tail = job->tail;
     memory_account_enter(&job->account);
     err = job->run(job, &job->log);
     memory_account_leave();
@@ -211,6 +228,33 @@ static struct past_job *find_next(struct past_host *host)
 
 static void on_job_done(struct store_job *store_job, enum err result);
 
+static void run_fixed(struct env_job *env_job)
+{
+    struct past_job *job = LIST_ITEM(env_job, struct past_job, fixed);
+
+    job->result = run_job(&job->job, job->log.ops, job->log.archive);
+    if (job->log.ops->unmap != NULL) {
+        (void)job->log.ops->unmap(job->log.archive); /* It only saves memory. */
+    }
+}
+
+static void on_fixed_done(struct env_job *env_job)
+{
+    struct past_job *job = LIST_ITEM(env_job, struct past_job, fixed);
+
+    on_job_done(&job->job, job->result);
+}
+
+static void start_fixed(struct past_host *host, struct past_job *job)
+{
+    job->log = *host->fixed;
+    job->log.stop = &host->stop;
+    job->effects = (struct effects){0};
+    job->fixed = (struct env_job){.run = run_fixed, .on_done = on_fixed_done};
+    list_push_back(&host->running, &job->link);
+    env_worker_submit(host->workers[host->started++ % PAST_QUEUE_RUNNING_MAX], &job->fixed);
+}
+
 static enum err start(struct past_host *host, struct past_job *job)
 {
     enum err err;
@@ -220,6 +264,10 @@ static enum err start(struct past_host *host, struct past_job *job)
     }
     reclaim(host);
     job->tail = NULL;
+    if (host->fixed != NULL) {
+        start_fixed(host, job);
+        return ERR_OK;
+    }
     job->log = (struct past_log){.last_index = store_committed(host->store), .stop = &host->stop};
     job->log.effects = host->machine == NULL ? NULL : &job->effects;
     err = effects_copy(&host->effects, &job->effects);
@@ -230,6 +278,7 @@ static enum err start(struct past_host *host, struct past_job *job)
         drop_log(job);
         return err;
     }
+    job->log.tail = job->tail;
     list_push_back(&host->running, &job->link);
     job->job = (struct store_job){.run = run_job, .on_done = on_job_done};
     store_study(host->store, &job->job);
@@ -327,6 +376,9 @@ void past_host_destroy(struct past_host **pointer)
     *pointer = NULL;
     if (host != NULL) {
         CHECK(list_is_empty(&host->running) && list_is_empty(&host->waiting));
+        for (unsigned i = 0; i < PAST_QUEUE_RUNNING_MAX; i++) {
+            env_worker_destroy(&host->workers[i]);
+        }
         state_machine_unlisten(&host->listener);
         effects_deinit(&host->effects);
         past_views_deinit(&host->views);

@@ -45,10 +45,17 @@ struct past_job {
     struct effects effects;        /* Private. */
     struct run **tail;             /* Private. */
     struct store_job job;          /* Private. */
+    struct env_job fixed;          /* Private. */
+    enum err result;               /* Private. */
 };
 
 /* Fails with ERR_NO_MEMORY. */
 MUST_USE enum err past_host_create(struct store *store, struct past_host **out_host);
+
+/* A host for a log that never changes, which outlives it. It has its own workers, and needs no
+ * store. Fails with ERR_NO_MEMORY. */
+MUST_USE enum err past_host_create_fixed(
+    struct env *env, const struct past_log *log, struct past_host **out_host);
 
 /*
  * Record from now on which entries change objects, so that queries need no replay to find out.

@@ -124,7 +124,7 @@ enum err inclusion_proof_open(const struct note_key *key, struct bytes note, con
             error, ERR_CORRUPT, "%s is not signed with the key of %s", what, note_key_name(key));
     }
     if (checkpoint_decode(text, out_checkpoint) != ERR_OK ||
-        !bytes_are_equal(out_checkpoint->origin, bytes_of_string(note_key_name(key)))) {
+        !bytes_are_equal(checkpoint_cluster(out_checkpoint), bytes_of_string(note_key_name(key)))) {
         return error_set(
             error, ERR_CORRUPT, "%s is not a checkpoint of %s", what, note_key_name(key));
     }

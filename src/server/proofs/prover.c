@@ -4,10 +4,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "api/history/timeline.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "history/coverage/coverage_start.h"
+#include "history/replay/past.h"
+#include "server/backup/backup_object.h"
 #include "server/proofs/inclusion_proof.h"
 #include "server/proofs/witness_request.h"
 
@@ -15,7 +18,7 @@ enum { BUNDLE_ENTRY_MAX = 65535, DIGITS = 3, ARENA_MAX = 1 << 20 };
 
 struct context {
     const struct past_log *log;
-    const struct note_key *key;
+    const struct prover_signer *signer;
     struct merkle tree;
     struct buffer *out;
     struct error *error;
@@ -103,12 +106,26 @@ static enum err read_hashes(
 static enum err write_checkpoint(struct context *context, struct buffer *out)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = NOTE_SIZE_MAX};
-    struct checkpoint checkpoint = {
-        .origin = bytes_of_string(note_key_name(context->key)), .size = context->tree.size};
+    const struct prover_signer *signer = context->signer;
+    struct checkpoint checkpoint = {.size = context->tree.size};
+    char timeline[BACKUP_TIMELINE_SIZE] = "";
+    char origin[NOTE_NAME_MAX + sizeof CHECKPOINT_TIMELINE + sizeof timeline];
 
+    if (signer->checkpoint.base != NULL) {
+        return signer->checkpoint.size > 0 && context->tree.size == context->log->last_index
+                   ? buffer_append(out, signer->checkpoint.base, signer->checkpoint.size)
+                   : error_set(context->error, ERR_NOT_FOUND,
+                         "a read-only copy cannot sign a checkpoint");
+    }
+    if (signer->timeline != 0) {
+        backup_timeline_write(signer->timeline, timeline);
+    }
+    snprintf(origin, sizeof origin, "%s%s%s", note_key_name(signer->key),
+        signer->timeline != 0 ? CHECKPOINT_TIMELINE : "", timeline);
+    checkpoint.origin = bytes_of_string(origin);
     TRY(merkle_root(&context->tree, &checkpoint.root));
     TRY(checkpoint_encode(&checkpoint, &text));
-    return note_sign(context->key, buffer_bytes(&text), out);
+    return note_sign(signer->key, buffer_bytes(&text), out);
 }
 
 static enum err answer_checkpoint(struct context *context, struct bytes rest)
@@ -118,7 +135,7 @@ static enum err answer_checkpoint(struct context *context, struct bytes rest)
 
 static enum err answer_key(struct context *context, struct bytes rest)
 {
-    return rest.size == 0 ? note_key_publish(context->key, context->out) : ERR_NOT_FOUND;
+    return rest.size == 0 ? note_key_publish(context->signer->key, context->out) : ERR_NOT_FOUND;
 }
 
 static enum err take_content(void *data, const struct archive_entry *entry)
@@ -349,12 +366,38 @@ enum err prover_key(struct bytes authority_key, const char *cluster_name, struct
     return note_key_derive(authority_key, name, out_key, error);
 }
 
-enum err prover_respond(const struct past_log *log, const struct note_key *key, struct bytes path,
-    struct buffer *out_answer, struct error *error)
+uint64_t prover_timeline(const struct object *timeline)
+{
+    struct backup_name name = {0};
+
+    return timeline != NULL && backup_timeline_decode(object_body(timeline), &name) == ERR_OK &&
+                   backup_timeline_has_origin(object_body(timeline))
+               ? name.timeline
+               : 0;
+}
+
+enum err prover_read_timeline(const struct past_log *log, uint64_t *out_timeline)
+{
+    AUTO(partial_view_deinit) struct partial_view view = {0};
+    const struct object_key key = timeline_key();
+    struct object_key_bytes encoded;
+    struct past_point point;
+    enum err err;
+
+    TRY(object_key_encode(&key, &encoded));
+    err = past_view(log, &(struct when){.time_ms = UINT64_MAX},
+        &(struct past_scope){.key = object_key_bytes_of(&encoded)}, &view, &point);
+    TRY(err == ERR_NOT_FOUND ? ERR_OK : err);
+    *out_timeline = err == ERR_OK ? prover_timeline(view_get(view.known, &key)) : 0;
+    return ERR_OK;
+}
+
+enum err prover_respond(const struct past_log *log, const struct prover_signer *signer,
+    struct bytes path, struct buffer *out_answer, struct error *error)
 {
     const struct endpoint *endpoint = find_endpoint(&path);
     struct context context = {.log = log,
-        .key = key,
+        .signer = signer,
         .out = out_answer,
         .error = error,
         .tree = {.size = log->last_index}};

@@ -22,6 +22,7 @@
 #include "base/error.h"
 #include "history/replay/past_log.h"
 #include "security/note.h"
+#include "state/object.h"
 
 #define PROVER_ANSWER_MAX (24u << 20)
 #define PROVER_PATH_SIZE 64
@@ -30,11 +31,24 @@
 MUST_USE enum err prover_key(struct bytes authority_key, const char *cluster_name,
     struct note_key **out_key, struct error *error);
 
+/* Where a log's checkpoints come from. */
+struct prover_signer {
+    const struct note_key *key;
+    uint64_t timeline;       /* From prover_timeline(). */
+    struct bytes checkpoint; /* If set, the only one there is, and `key` may be a public key. */
+};
+
+/* The timeline that a state's timeline object (may be NULL) adds to the origin; 0: none. */
+uint64_t prover_timeline(const struct object *timeline);
+
+/* The same for the last state of `log`. Errors as past_view(). */
+MUST_USE enum err prover_read_timeline(const struct past_log *log, uint64_t *out_timeline);
+
 /*
  * Append the response for `path`. `log` ends with the last committed entry. ERR_NOT_FOUND: no such
  * item; ERR_GONE: the item is older than the retained log.
  */
-MUST_USE enum err prover_respond(const struct past_log *log, const struct note_key *key,
+MUST_USE enum err prover_respond(const struct past_log *log, const struct prover_signer *signer,
     struct bytes path, struct buffer *out_answer, struct error *error);
 
 /* Write the path of the first `count` hashes of a tile. */

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "api/history/timeline.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/crash/activity.h"
@@ -79,7 +80,7 @@ struct caller {
 struct task {
     struct past_job job;
     struct prover_host *host;
-    const struct note_key *key;
+    struct prover_signer signer;
     struct caller caller;
     struct buffer answer;
     struct error error;
@@ -105,7 +106,7 @@ static enum err answer(struct past_job *job, const struct past_log *log)
     if (is_inventory(task)) {
         return tree_transfer_list(log->archive, &task->answer);
     }
-    return prover_respond(log, task->key, task_path(task), &task->answer, &task->error);
+    return prover_respond(log, &task->signer, task_path(task), &task->answer, &task->error);
 }
 
 static void on_answered(struct past_job *job, enum err result)
@@ -141,6 +142,14 @@ static void on_answered(struct past_job *job, enum err result)
     free(task);
 }
 
+static uint64_t find_timeline(const struct prover_host *host)
+{
+    const struct state_machine *machine = host->options.machine;
+    const struct object_key key = timeline_key();
+
+    return machine != NULL ? prover_timeline(state_get(state_machine_state(machine), &key)) : 0;
+}
+
 static enum err submit(struct prover_host *host, struct bytes path, const struct caller *caller)
 {
     struct task *task = calloc(1, sizeof *task + path.size);
@@ -154,7 +163,7 @@ static enum err submit(struct prover_host *host, struct bytes path, const struct
         .on_done = on_answered,
         .queue = caller->request != NULL ? caller->request->queue : bytes_of(NULL, 0)};
     task->host = host;
-    task->key = host->key;
+    task->signer = (struct prover_signer){.key = host->key, .timeline = find_timeline(host)};
     task->caller = *caller;
     task->path_size = path.size;
     memcpy(task->path, path.base, path.size);

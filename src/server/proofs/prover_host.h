@@ -23,6 +23,7 @@ struct prover_host_options {
     struct store *store;
     struct past_host *past_read;
     const struct authority *authority;
+    const struct state_machine *machine; /* For the timeline; NULL: the first. */
 };
 
 MUST_USE enum err prover_host_create(

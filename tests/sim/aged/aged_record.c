@@ -139,7 +139,8 @@ static enum err compare_checkpoint(
     enum err err;
 
     snprintf(path, sizeof path, "witness/%" PRIu64, old->size);
-    err = prover_respond(log, key, bytes_of_string(path), &answer, &aged->fault);
+    err = prover_respond(
+        log, &(struct prover_signer){.key = key}, bytes_of_string(path), &answer, &aged->fault);
     if (err == ERR_OK) {
         assert_int_equal(witness_request_decode(buffer_bytes(&answer), &request), ERR_OK);
         assert_int_equal(checkpoint_decode(request.note, &now), ERR_OK);

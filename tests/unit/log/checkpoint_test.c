@@ -32,3 +32,21 @@ TEST(malformed_checkpoints_are_refused)
         assert_int_equal(checkpoint_decode(bytes_of_string(texts[i]), &checkpoint), ERR_MALFORMED);
     }
 }
+
+static bool is_of_branch(const char *checkpoint, const char *log)
+{
+    return checkpoint_is_of_branch(
+        &(struct checkpoint){.origin = bytes_of_string(checkpoint)}, bytes_of_string(log));
+}
+
+TEST(a_restore_excuses_only_the_log_that_it_did_not_replace)
+{
+    assert_true(is_of_branch("a/timeline-2-01", "a"));
+    assert_true(is_of_branch("a/timeline-2-01", "a/timeline-2-02"));
+    assert_true(is_of_branch("a/timeline-10-01", "a/timeline-9-02"));
+    assert_false(is_of_branch("a", "a/timeline-2-01"));
+    assert_false(is_of_branch("a/timeline-2-01", "a/timeline-3-01"));
+    assert_false(is_of_branch("a/timeline-2-01", "a/timeline-2-01"));
+    assert_false(is_of_branch("a/timeline-2-01", "b"));
+    assert_false(is_of_branch("a/timeline-", "a"));
+}

@@ -3,6 +3,8 @@
  * reckon log checkpoint, key, prove and check: signed checkpoints and Merkle inclusion proofs of
  * the log, which can also be verified outside the cluster.
  */
+#include "cli/history/log/proof_command.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -17,13 +19,16 @@
 #include "cli/history/log/console_log.h"
 #include "cli/history/log/named_entry.h"
 #include "cli/history/log/since_file.h"
+#include "cli/log_verify.h"
 #include "cli/output/shown_print.h"
 #include "cli/output/word_wrap.h"
 #include "history/replay/authors/impersonation.h"
 #include "server/authority.h"
+#include "server/copy/history_copy.h"
 #include "server/data_dir.h"
 #include "server/proofs/inclusion_proof.h"
 #include "server/proofs/prover.h"
+#include "state/when.h"
 
 enum { PATH_SIZE = 64, ARENA_MAX = 1 << 20 };
 
@@ -80,22 +85,50 @@ static enum err read_from_directory(
     AUTO(data_log_close) struct data_log data_log = {0};
     AUTO(authority_deinit) struct authority authority = {0};
     AUTO(note_key_destroy) struct note_key *key = NULL;
+    const struct when when = {.revision = request->revision, .time_ms = UINT64_MAX};
+    struct prover_signer signer = {0};
     struct past_log log;
     enum err err = env_posix_create(&env);
 
     if (err != ERR_OK) {
         return error_set(error, err, "%s", err_text(err));
     }
-    TRY(data_log_open(env, dir, &data_log, error));
-    authority_init(&authority, data_log.identity.cluster_id);
-    TRY(authority_load(env, dir, &authority, error));
-    TRY(prover_key(buffer_bytes(&authority.key), authority.cluster_name, &key, error));
+    TRY(data_log_open_at(env, dir,
+        request->revision != 0 || strcmp(request->path, "key") == 0 ? &when : NULL, &data_log,
+        error));
     log = (struct past_log){
         .ops = data_log.ops, .archive = data_log.archive, .last_index = data_log.mark.index};
+    if (data_log.copy != NULL) {
+        signer.key = data_log.copy->manifest.key;
+        signer.checkpoint = bytes_of_string(data_log.part->record->checkpoint);
+    } else {
+        authority_init(&authority, data_log.identity.cluster_id);
+        TRY(authority_load(env, dir, &authority, error));
+        TRY(prover_key(buffer_bytes(&authority.key), authority.cluster_name, &key, error));
+        signer.key = key;
+        err = strcmp(request->path, "key") != 0 ? prover_read_timeline(&log, &signer.timeline)
+                                                : ERR_OK;
+    }
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s: cannot read the timeline: %s", dir, err_text(err));
+    }
     if (request->path[0] == '\0') {
         TRY(resolve_entry(&log, request, error));
     }
-    return prover_respond(&log, key, bytes_of_string(request->path), out_answer, error);
+    return prover_respond(&log, &signer, bytes_of_string(request->path), out_answer, error);
+}
+
+enum err proof_command_checkpoint(
+    const struct arguments *arguments, struct buffer *out_note, struct error *error)
+{
+    AUTO(console_close) struct console console = {0};
+    struct proof_request request = {.path = "checkpoint"};
+
+    if (arguments->offline && arguments->data != NULL) {
+        return read_from_directory(arguments->data, &request, out_note, error);
+    }
+    TRY(console_open(&console, arguments, error));
+    return read_from_server(&console, &request, out_note, error);
 }
 
 /* Send `request` to a server or data directory, apply the optional `finish`, and print the
@@ -163,6 +196,7 @@ static enum err finish_proof(struct buffer *answer, struct bytes since, struct e
         }
         if (!merkle_has_prefix(
                 &inclusion_proof.prefix, before.size, &before.root, log.size, &log.root)) {
+            TRY(log_verify_check_branch(&before, log.origin, error));
             return error_set(error, ERR_CORRUPT,
                 "this log of %" PRIu64 " entries does not begin with the %" PRIu64
                 " entries of that checkpoint: it is a different log or was modified",
@@ -273,7 +307,7 @@ static enum err check_across_keys(struct inclusion_proof proof, const struct not
     proof.since = bytes_of(NULL, 0);
     TRY(inclusion_proof_check(&proof, key, out_log, out_before, error));
     if (checkpoint_decode(since, out_before) != ERR_OK ||
-        !bytes_are_equal(out_before->origin, out_log->origin) ||
+        !bytes_are_equal(checkpoint_cluster(out_before), checkpoint_cluster(out_log)) ||
         !merkle_has_prefix(
             &proof.prefix, out_before->size, &out_before->root, out_log->size, &out_log->root)) {
         return error_set(error, ERR_CORRUPT,
@@ -290,7 +324,7 @@ static enum err check_proof(const struct arguments *arguments, struct checking *
 {
     struct inclusion_proof inclusion_proof;
     struct checkpoint log, before;
-    char text[2 * PATH_SIZE + NOTE_NAME_MAX];
+    char text[2 * PATH_SIZE + NOTE_SIZE_MAX];
     int size;
 
     TRY(inclusion_proof_decode(
@@ -312,8 +346,8 @@ static enum err check_proof(const struct arguments *arguments, struct checking *
     }
     checking->proved = inclusion_proof;
     TRY(print_entry(&inclusion_proof, out));
-    size = snprintf(text, sizeof text, " is in the log of %" PRIu64 " entries of %s", log.size,
-        note_key_name(checking->verifier));
+    size = snprintf(text, sizeof text, " is in the log of %" PRIu64 " entries of %.*s", log.size,
+        TEXT_OF(log.origin));
     TRY(buffer_append(out, text, (size_t)size));
     if (before.size == 0) {
         return ERR_OK;
@@ -328,13 +362,13 @@ static enum err check_checkpoint(const struct arguments *arguments, struct check
     struct buffer *out, struct error *error)
 {
     struct checkpoint log;
-    char text[PATH_SIZE + NOTE_NAME_MAX];
+    char text[PATH_SIZE + NOTE_SIZE_MAX];
     int size;
 
     TRY(inclusion_proof_open(
         checking->verifier, buffer_bytes(&checking->proof), arguments->operands[0], &log, error));
-    size = snprintf(text, sizeof text, "the log of %s had these %" PRIu64 " entries",
-        note_key_name(checking->verifier), log.size);
+    size = snprintf(text, sizeof text, "the log of %.*s had these %" PRIu64 " entries",
+        TEXT_OF(log.origin), log.size);
     return buffer_append(out, text, (size_t)size);
 }
 

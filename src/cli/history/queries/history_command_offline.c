@@ -8,6 +8,7 @@
 #include "base/env_posix.h"
 #include "base/try.h"
 #include "cli/data_log.h"
+#include "server/copy/copy_query.h"
 #include "server/history/secret_reader.h"
 #include "server/seal_file.h"
 
@@ -27,13 +28,16 @@ enum err history_command_query_offline(const char *dir, const struct query_quest
     struct error ignored = {0};
     enum err err = env_posix_create(&env);
 
-    TRY(err == ERR_OK ? data_log_open(env, dir, &data_log, error)
-                      : error_set(error, err, "%s", err_text(err)));
-    log = (struct past_log){.ops = data_log.ops,
-        .archive = data_log.archive,
-        .tail = data_log.tail,
-        .tail_count = data_log.tail_count};
+    if (err != ERR_OK) {
+        return error_set(error, err, "%s", err_text(err));
+    }
+    TRY(data_log_open_at(env, dir, &(struct when){.time_ms = UINT64_MAX}, &data_log, error));
+    log = data_log_read_past(&data_log);
     secret_reader_init(&reader, &log, NULL);
+    if (data_log.copy != NULL) {
+        return copy_query_run(
+            data_log.copy, question, &history_query, env_wall_ms(env), arena, out_answer, error);
+    }
     /* The keys are optional: the sizes of Secret values can be shown without them. */
     (void)!seal_file_load(env, dir, &reader.keys, &ignored);
     err = query_read_types(&log, &types);

@@ -63,6 +63,7 @@ TEST(the_golden_records_are_read_and_written)
     assert_int_equal(backup_timeline_decode(buffer_bytes(&timeline_file), &timeline), ERR_OK);
     assert_true(timeline.timeline == 0x29f3a01bc && timeline.index == 7 && timeline.number == 9 &&
                 timeline.link == BACKUP_TIMELINE_FIRST && timeline.time_ms == 1798288086702);
+    assert_false(backup_timeline_has_origin(buffer_bytes(&timeline_file)));
     assert_int_equal(backup_timeline_encode(&timeline, &body), ERR_OK);
     assert_true(bytes_are_equal(buffer_bytes(&body), buffer_bytes(&timeline_file)));
     buffer_clear(&body);

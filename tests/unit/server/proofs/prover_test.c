@@ -49,7 +49,8 @@ static enum err ask(const char *path)
 {
     error = (struct error){0};
     buffer_clear(&answer);
-    return prover_respond(&rig.log, key, bytes_of_string(path), &answer, &error);
+    return prover_respond(
+        &rig.log, &(struct prover_signer){.key = key}, bytes_of_string(path), &answer, &error);
 }
 
 static void grow(void)

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Creates or extends one part of a read-only copy from a continuous backup. Every step can be
+ * repeated, so a run continues where an interrupted one stopped.
+ *
+ * Thread   one; blocking.
+ * Limit    one whole state and one file of the backup in memory.
+ */
+#ifndef CLI_COPY_COPY_CREATE_IMPL_H
+#define CLI_COPY_COPY_CREATE_IMPL_H
+
+#include "cli/recovery/backup_source.h"
+#include "server/copy/history_copy.h"
+
+/* What a run does to a part. */
+struct copy_plan {
+    struct backup_range range; /* Its end is zeroed if the backup has no more for this part. */
+    struct backup_name branch; /* The restore with which the part begins; zeros: none. */
+    bool reads_later;          /* Search the rest of the timeline for redactions. */
+};
+
+/* The caller sets all fields. */
+struct copy_builder {
+    struct backup_source *source; /* The part's timeline is selected. */
+    const char *dir;              /* Of the copy. */
+    const struct note_key *key;
+    struct copy_manifest *manifest;
+    struct copy_record *record; /* In `manifest`. */
+    struct copy_plan plan;
+    const struct when *to; /* NULL: the end of the backup. */
+    /* What later parts know. It receives all that is known afterwards. */
+    struct backup_redactions *redactions;
+    const struct backup_redactions *inherited;
+};
+
+/* Bring the part up to date, and save the manifest. ERR_CORRUPT: the backup is damaged, or the
+ * part's files are not those that were signed. */
+MUST_USE enum err copy_builder_run(const struct copy_builder *builder, struct error *error);
+
+/* -- Derived data (copy_create_index.c) ------------------------------------------------------- */
+
+/* Store `view` as the historical snapshot at entry `index`. Returns its size in `out_size`. */
+MUST_USE enum err copy_builder_store_snapshot(const struct past_log *log, struct view *view,
+    const struct past_point *point, uint64_t *out_size);
+
+/* Add the log indexes and historical snapshots that the entries up to `last` lack, and fill the
+ * empty `effects` for the entries that are not indexed. */
+MUST_USE enum err copy_builder_index(
+    const struct past_log *log, uint64_t last, struct effects *effects);
+
+#endif

@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "server/copy/history_copy.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/timestamp.h"
+#include "base/try.h"
+#include "log/archive_lmdb.h"
+#include "server/data_dir.h"
+
+enum { POINT_SIZE = 64, EFFECTS_FILE_MAX = 2 * EFFECTS_MAX };
+
+/* -- Effects ----------------------------------------------------------------------------------- */
+
+enum err history_copy_save_effects(
+    const struct effects *effects, struct env *env, const char *part_dir, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = EFFECTS_FILE_MAX};
+    struct pack_writer writer;
+    char path[PATH_MAX];
+
+    pack_writer_init(&writer, &content);
+    pack_write_uint(&writer, effects->after);
+    pack_write_array(&writer, (uint32_t)(effects->last - effects->after));
+    for (uint64_t index = effects->after + 1; index <= effects->last; index++) {
+        pack_write_bool(&writer, effects_has(effects, index));
+    }
+    TRY(pack_writer_result(&writer));
+    TRY(copy_manifest_path(part_dir, COPY_FILE_EFFECTS, path, error));
+    return data_dir_write_path(env, path, buffer_bytes(&content), error);
+}
+
+enum err history_copy_decode_effects(struct bytes content, struct effects *effects)
+{
+    struct pack_reader reader;
+    uint64_t index;
+
+    pack_reader_init(&reader, content);
+    index = pack_read_uint(&reader, INT64_MAX);
+    effects_begin(effects, index);
+    for (uint32_t left = pack_read_array(&reader, EFFECTS_MAX); left > 0; left--) {
+        effects_record(effects, ++index, pack_read_bool(&reader));
+    }
+    return pack_reader_result(&reader) == ERR_OK ? ERR_OK : ERR_MALFORMED;
+}
+
+static enum err load_effects(struct copy_part *part, struct env *env, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer content = {.size_max = EFFECTS_FILE_MAX};
+    char path[PATH_MAX];
+
+    TRY(copy_manifest_path(part->dir, COPY_FILE_EFFECTS, path, error));
+    TRY(data_dir_read_path(env, path, &content, error));
+    if (history_copy_decode_effects(buffer_bytes(&content), &part->effects) != ERR_OK) {
+        return error_set(error, ERR_CORRUPT, "%s is damaged", path);
+    }
+    part->log.effects = &part->effects;
+    return ERR_OK;
+}
+
+/* -- Opening ----------------------------------------------------------------------------------- */
+
+static bool has_manifest(struct env *env, const char *dir)
+{
+    AUTO(env_file_close) struct env_file *file = NULL;
+    char path[PATH_MAX];
+
+    return copy_manifest_path(dir, COPY_FILE_MANIFEST, path, NULL) == ERR_OK &&
+           env_file_open(env, path, ENV_FILE_READ_ONLY, &file, NULL) == ERR_OK;
+}
+
+/* If `dir` is named like a part, write the directory above it, and return the part's number. */
+static uint64_t split_part(const char *dir, char out_parent[PATH_MAX])
+{
+    size_t end = strlen(dir), start;
+    uint64_t number = 0;
+    struct bytes name;
+
+    while (end > 0 && dir[end - 1] == '/') {
+        end--;
+    }
+    for (start = end; start > 0 && dir[start - 1] != '/';) {
+        start--;
+    }
+    name = bytes_of(dir + start, end - start);
+    if (!text_begins(name, COPY_PART_PREFIX) ||
+        !text_read_uint(
+            bytes_of(name.base + strlen(COPY_PART_PREFIX), name.size - strlen(COPY_PART_PREFIX)),
+            &number)) {
+        return 0;
+    }
+    (void)snprintf(out_parent, PATH_MAX, "%.*s%s", start > 1 ? (int)start - 1 : (int)start, dir,
+        start == 0 ? "." : "");
+    return number;
+}
+
+bool history_copy_exists(struct env *env, const char *dir)
+{
+    char parent[PATH_MAX];
+
+    return has_manifest(env, dir) || (split_part(dir, parent) != 0 && has_manifest(env, parent));
+}
+
+static enum err take_lock(
+    struct history_copy *copy, struct env *env, const char *dir, struct error *error)
+{
+    char path[PATH_MAX];
+    enum err err;
+
+    if (!has_manifest(env, dir)) {
+        return error_set(error, ERR_NOT_FOUND,
+            "%s is not a read-only copy, or its " COPY_FILE_MANIFEST " cannot be read", dir);
+    }
+    TRY(copy_manifest_path(dir, COPY_FILE_LOCK, path, error));
+    err = env_file_open(env, path, ENV_FILE_READ_ONLY | ENV_FILE_LOCK_SHARED, &copy->lock, error);
+    return err == ERR_BUSY ? error_set(error, err, "%s: reckon copy create is changing it", dir)
+                           : err;
+}
+
+static enum err list_parts(
+    struct history_copy *copy, const char *dir, uint64_t selected, struct error *error)
+{
+    copy->parts = calloc(copy->manifest.count + 1, sizeof *copy->parts);
+    if (copy->parts == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    for (size_t i = 0; i < copy->manifest.count; i++) {
+        const struct copy_record *record = &copy->manifest.parts[i];
+
+        if (record->digest[0] == '\0') {
+            return error_set(error, ERR_NOT_FOUND,
+                "%s is unfinished: run reckon copy create again to continue", dir);
+        }
+        if (selected == 0 || selected == record->number) {
+            copy->parts[copy->count].record = record;
+            TRY(copy_manifest_part_dir(dir, record, copy->parts[copy->count++].dir, error));
+        }
+    }
+    return copy->count > 0 ? ERR_OK
+                           : error_set(error, ERR_NOT_FOUND, "%s has no %spart", dir,
+                                 selected != 0 ? "such " : "");
+}
+
+enum err history_copy_list(
+    struct env *env, const char *dir, struct history_copy **out_copy, struct error *error)
+{
+    AUTO(history_copy_close) struct history_copy *copy = calloc(1, sizeof *copy);
+    char parent[PATH_MAX];
+    const uint64_t selected = has_manifest(env, dir) ? 0 : split_part(dir, parent);
+    const char *root = selected != 0 ? parent : dir;
+
+    if (copy == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    TRY(take_lock(copy, env, root, error));
+    TRY(copy_manifest_init(&copy->manifest));
+    TRY(copy_manifest_load(&copy->manifest, env, root, error));
+    TRY(list_parts(copy, root, selected, error));
+    *out_copy = copy;
+    copy = NULL;
+    return ERR_OK;
+}
+
+static enum err open_log(struct copy_part *part, struct env *env, struct error *error)
+{
+    AUTO(backup_redactions_deinit) struct backup_redactions redactions = {0};
+
+    backup_redactions_init(&redactions);
+    part->log.ops = &archive_lmdb_ops;
+    TRY(part->log.ops->open(env, part->dir, true, &part->log.archive, error));
+    TRY(load_effects(part, env, error));
+    TRY(copy_redactions_load(&redactions, env, part->dir, error));
+    return copy_redactions_attach(&redactions, part->record->end.time_ms, &part->tail, &part->log);
+}
+
+enum err history_copy_open_logs(struct history_copy *copy, struct env *env, struct error *error)
+{
+    for (size_t i = 0; i < copy->count; i++) {
+        TRY(open_log(&copy->parts[i], env, error));
+    }
+    return ERR_OK;
+}
+
+enum err history_copy_open(
+    struct env *env, const char *dir, struct history_copy **out_copy, struct error *error)
+{
+    AUTO(history_copy_close) struct history_copy *copy = NULL;
+
+    TRY(history_copy_list(env, dir, &copy, error));
+    TRY(history_copy_open_logs(copy, env, error));
+    *out_copy = copy;
+    copy = NULL;
+    return ERR_OK;
+}
+
+void history_copy_close(struct history_copy **pointer)
+{
+    struct history_copy *copy = *pointer;
+
+    *pointer = NULL;
+    if (copy == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < copy->count; i++) {
+        struct copy_part *part = &copy->parts[i];
+
+        if (part->log.archive != NULL) {
+            part->log.ops->close(&part->log.archive);
+        }
+        copy_tail_deinit(&part->tail);
+        effects_deinit(&part->effects);
+    }
+    free(copy->parts);
+    copy_manifest_deinit(&copy->manifest);
+    env_file_close(&copy->lock);
+    free(copy);
+}
+
+/* -- Points in time ---------------------------------------------------------------------------- */
+
+size_t history_copy_find(const struct history_copy *copy, const struct when *when)
+{
+    size_t position = copy->count - 1;
+
+    for (; when != NULL && position > 0; position--) {
+        const struct past_point *begin = &copy->parts[position].record->begin;
+
+        if (when->revision != 0 ? begin->revision <= when->revision
+                                : begin->time_ms <= when->time_ms) {
+            break;
+        }
+    }
+    return position;
+}
+
+bool history_copy_is_after(const struct copy_part *part, const struct when *when)
+{
+    return when->revision != 0 ? when->revision > part->record->end.revision
+                               : when->time_ms > part->record->end.time_ms;
+}
+
+static const char *write_point(const struct past_point *point, char out_text[POINT_SIZE])
+{
+    char time[TIMESTAMP_SIZE + 1];
+
+    timestamp_write(point->time_ms, time);
+    (void)snprintf(out_text, POINT_SIZE, "revision %" PRIu64 ", %s", point->revision, time);
+    return out_text;
+}
+
+void history_copy_describe_end(
+    const struct history_copy *copy, size_t position, char out_text[HISTORY_COPY_TEXT_SIZE])
+{
+    const struct copy_record *record = copy->parts[position].record;
+    const struct copy_record *next =
+        position + 1 < copy->count ? copy->parts[position + 1].record : NULL;
+    char end[POINT_SIZE], begin[POINT_SIZE];
+
+    (void)write_point(&record->end, end);
+    if (next == NULL) {
+        (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE, "this read-only copy ends at %s", end);
+    } else if (next->timeline == record->timeline) {
+        (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE,
+            "the backup had a gap, so the changes between %s, and %s, are missing", end,
+            write_point(&next->begin, begin));
+    } else if (next->restored != 0) {
+        (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE,
+            "at %s, a restore put the cluster back to revision %" PRIu64
+            ". The copy has the earlier history up to %s; any changes after that are missing",
+            write_point(&next->begin, begin), next->restored, end);
+    } else {
+        (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE,
+            "the cluster was restored or recovered before %s. The copy has the earlier history up "
+            "to %s; any changes after that are missing",
+            write_point(&next->begin, begin), end);
+    }
+}

@@ -1,0 +1,442 @@
+#!/usr/bin/env tools/python
+# SPDX-License-Identifier: Apache-2.0
+"""A read-only copy from the continuous backup answers as the cluster did, and can do nothing else.
+
+The oracles are the running cluster and the test's record of its writes.
+
+    copy_test.py RECKON [CASE...]
+"""
+
+import base64
+import concurrent.futures
+import contextlib
+import hashlib
+import json
+import os
+import pathlib
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+
+from tests.e2e.backup_history_test import CONFIGMAPS, wait_until_shipped, write
+from tests.e2e.retention import file_search
+from tests.e2e.server_group import TIMEOUT_S, Group, enter, expect, wait_for
+from tests.support import daemon, https, selection
+
+SECRETS = "/api/v1/namespaces/default/secrets"
+ACCOUNTS = "/api/v1/namespaces/default/serviceaccounts"
+CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+PLACEHOLDER = "RedactedByReckon"
+INDEXED_ENTRIES = 17000  # More than one log index, and more than lie between two snapshots.
+ADMISSION = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": "none"}}
+POLICY = [
+    {**ADMISSION, "kind": "ValidatingAdmissionPolicy", "spec": {
+        "matchConstraints": {"resourceRules": [{"apiGroups": [""], "apiVersions": ["v1"],
+                                                "operations": ["*"], "resources": ["configmaps"]}]},
+        "validations": [{"expression": "false"}]}},
+    {**ADMISSION, "kind": "ValidatingAdmissionPolicyBinding", "spec": {
+        "policyName": "none", "validationActions": ["Deny"]}}]
+
+
+class Cluster(Group):
+    """One server with a backup, and a copy of that."""
+
+    def __init__(self, reckon, folder):
+        self.backup, self.copy = folder + "/backup", folder + "/copy"
+        self.key, self.public = folder + "/backup.key", folder + "/cluster.pub"
+        super().__init__(reckon, folder, "--backup-to", self.backup)
+
+    def begin(self, count=1):
+        super().begin(count)
+        pathlib.Path(self.key).write_text(self.run(1, "backup", "key").stdout)
+        pathlib.Path(self.public).write_text(self.run(1, "log", "key").stdout)
+
+    def command(self, *words, code=0, says="", **options):
+        done = subprocess.run([self.reckon, *map(str, words)], capture_output=True, text=True,
+                              check=False, timeout=TIMEOUT_S, **options)
+        expect(done.returncode == code and re.search(says, done.stdout + done.stderr), done)
+        return done
+
+    def create_words(self, copy=None):
+        return "copy", "create", self.backup, "--backup-key", self.key, "--data", copy or self.copy
+
+    def extend(self, *flags, copy=None, **options):
+        return self.command(*self.create_words(copy), *flags, **options)
+
+    def verify(self, copy=None, **options):
+        return self.command("copy", "verify", copy or self.copy, "--key", self.public, **options)
+
+    def query(self, *words, copy=None, **options):
+        return self.command(*words, "-n", "default", "--data", copy or self.copy, **options)
+
+    def listed(self, *words, **options):
+        answer = json.loads(self.query(*words, "-o", "json", **options).stdout)
+        return [one["who"]["revision"] for one in answer["items"]], " ".join(
+            one["message"] for one in answer["coverage"].get("missing", []))
+
+    def snapshot(self, *flags):
+        """Restart the server until the backup has a snapshot of the present."""
+        index = self.status(1)["appliedIndex"]
+        self.kill(1)
+        self.start(1, "--backup-snapshot-interval", "1s", *flags)
+        wait_for("a snapshot", lambda: self.ask(1, "POST", CONFIGMAPS, {"metadata": {
+            "generateName": "filler-"}}) and max(self.files("snapshot"), default=(0,))[0] > index)
+        self.kill(1)
+        self.start(1)
+        wait_for("the API answers", lambda: self.ask(1, "GET", CONFIGMAPS)[0] == 200)
+        wait_until_shipped(self, 1)
+
+    def files(self, kind):
+        """The last entry, the next number in the name, and the path."""
+        return [(int(one.name.split("_")[2]), int(one.name.split("_")[3]), one)
+                for one in pathlib.Path(self.backup).glob(kind + "_*") if one.suffix != ".tmp"]
+
+    @contextlib.contextmanager
+    def serving(self):
+        path = self.folder + "/copy.kubeconfig"
+        process = daemon.start([self.reckon, "copy", "serve", self.copy, "--kubeconfig", path],
+                               self.folder + "/copy.log", ready="^serving at ")
+        try:
+            with https.Client(7443, https.Kubeconfig(path).context()) as client:
+                client.kubeconfig = path
+                yield client
+        finally:
+            process.terminate()
+        expect(process.wait() == 0, "the server stops cleanly")
+
+
+def hashes(folder):
+    return {path: hashlib.sha256(path.read_bytes()).digest()
+            for path in pathlib.Path(folder).rglob("*")
+            if path.is_file() and path.name != "archive-lock"}
+
+
+def value_at(client, revision, name="app"):
+    code, body = client.send("GET", f"/at/{revision}{CONFIGMAPS}/{name}")
+    return body["data"]["a"] if code == 200 else (code, body["message"])
+
+
+def write_many(cluster, count):
+    def work(number):
+        with cluster.connect() as client:
+            client.ask("POST", CONFIGMAPS, {"metadata": {"name": f"busy-{number}"}})
+            for value in range(count // 8):
+                client.ask("PATCH", f"{CONFIGMAPS}/busy-{number}", {"data": {"a": str(value)}})
+
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        list(pool.map(work, range(8)))
+
+
+def interrupt(cluster, stage):
+    """Kill a run when it announces the stage. It may be a little further by then."""
+    with subprocess.Popen([cluster.reckon, *cluster.create_words()], stderr=subprocess.PIPE,
+                          stdout=subprocess.DEVNULL, text=True) as process:
+        expect(any(stage in line for line in process.stderr), "the run reaches " + stage)
+        process.kill()
+
+
+def same_answers(cluster):
+    """The copy is built in steps, with interruptions, and then compared with the cluster."""
+    cluster.begin()
+    revisions = [write(cluster, 1, "app", "first")]
+    cluster.ask(1, "POST", SECRETS, {"metadata": {"name": "db"}, "stringData": {"a": "b"}})
+    cluster.ask(1, "GET", SECRETS + "/db")
+    wait_until_shipped(cluster, 1)
+    cluster.extend("--to", revisions[0])
+    write_many(cluster, INDEXED_ENTRIES)
+    revisions += [write(cluster, 1, "app", value) for value in ("second", "third")]
+    earlier = cluster.folder + "/earlier.txt"
+    pathlib.Path(earlier).write_text(cluster.run(1, "log", "checkpoint").stdout)
+    wait_until_shipped(cluster, 1)
+    interrupt(cluster, "copying")
+    cluster.extend(says="part-1 ")
+    before = hashes(cluster.copy)
+    expect("indexing" not in cluster.extend().stderr, "a repeated run has nothing to do")
+    cluster.verify(says="verified")
+    period = f"from={revisions[0] - 1}&to={revisions[-1]}&namespace=default"
+    subject = f"type=configmap&name=app&namespace=default&to={revisions[-1]}"
+    with cluster.serving() as copy, cluster.connect() as server:
+        for path in (f"history?{period}&limit=50", f"history?{subject}", f"diff?{period}",
+                     f"blame?{subject}", f"why?{subject}", f"incidents?{period}",
+                     f"changes?{period}&type=secrets", f"reads?{period}&type=secrets",
+                     f"who-can?{period}&verb=get&type=secrets", f"images?{period}"):
+            theirs, ours = (json.loads(re.sub('"(address|credential)":"[^"]*",?', "", one.request(
+                "GET", "/record/" + path)[1]).replace(",}", "}")) for one in (server, copy))
+            expect(ours == theirs and "coverage" in ours, (path, ours, theirs))
+        expect([value_at(copy, one) for one in revisions] == ["first", "second", "third"], "/at")
+        copy.get(CONFIGMAPS + "/app")
+        expect("copy ends at" in copy.warnings()[0], "the present is the end of the copy")
+        cluster.extend(code=1, says="in use")
+        cluster.command("audit", "changes", "secrets", "--kubeconfig", copy.kubeconfig, says="db")
+        expect(copy.request("GET", "/record/log/checkpoint")[0] == 200, "the proofs API")
+        theirs, ours = (one.ask("POST", f"/record/backtest?from={revisions[-2]}", {"items": POLICY})
+                        for one in (server, copy))
+        expect(ours["counts"] == theirs["counts"] and ours["counts"]["refused"] == 1, ours)
+    listed, missing = cluster.listed("history", "configmap/app")
+    expect(listed == revisions[::-1] and "copy ends at" in missing, (listed, missing))
+    check_proofs(cluster, revisions[0], earlier)
+    expect(hashes(cluster.copy) == before, "reading changes no file")
+
+
+def check_proofs(cluster, revision, earlier):
+    offline = "--offline", "--data", cluster.copy
+    proof, own = pathlib.Path(cluster.folder, "proof.json"), pathlib.Path(cluster.folder, "own")
+    proof.write_text(cluster.command(
+        "log", "prove", "--revision", revision, "--since", earlier, *offline).stdout)
+    cluster.command("log", "check", proof, "--key", cluster.public, "--since", earlier)
+    cluster.command("log", "verify", "--since", earlier, *offline)
+    own.write_text(cluster.command("log", "checkpoint", *offline).stdout)
+    size = own.read_text().splitlines()[1]
+    expect(cluster.ask(1, "GET", "/record/log/witness/0/" + size)[1].endswith(own.read_text()),
+           "the cluster issues the same checkpoint")
+    cluster.run(1, "log", "verify", "--since", str(own))
+
+
+def definition(port):
+    versions = [{"name": name, "served": True, "storage": name == "v1", "schema": {
+        "openAPIV3Schema": {"type": "object"}}} for name in ("v1", "v2")]
+    return {"metadata": {"name": "things.example.org"}, "spec": {
+        "group": "example.org", "scope": "Cluster", "versions": versions,
+        "names": {"plural": "things", "kind": "Thing"},
+        "conversion": {"strategy": "Webhook", "webhook": {
+            "conversionReviewVersions": ["v1"],
+            "clientConfig": {"url": f"https://127.0.0.1:{port}/"}}}}}
+
+
+def try_files(cluster):
+    """Offer each file of the copy to the cluster and its backup, as every kind of key."""
+    secrets = [pathlib.Path(cluster.key).read_text().strip()[-64:],
+               cluster.run(1, "encryption", "key").stdout.split()[-1][-40:], "PRIVATE KEY",
+               base64.b64encode(b"-----BEGIN EC PRIVATE").decode()[:24]]
+    for path in pathlib.Path(cluster.data(1), "pki").glob("*.key"):
+        secrets.append(path.read_text().splitlines()[2])
+    expect(not [one for one in secrets if file_search.has_value(cluster.copy, one)], "no key")
+    for path in hashes(cluster.copy):
+        for words in (("backup", "verify", cluster.backup, "--backup-key", path),
+                      ("status", "--server", cluster.address(1), "--cert", path, "--key", path,
+                       "--ca", cluster.data(1) + "/pki/ca.crt")):
+            expect(subprocess.run([cluster.reckon, *words], capture_output=True,
+                                  check=False).returncode != 0, words)
+
+
+def no_power(cluster):
+    cluster.begin()
+    password = os.urandom(12).hex()
+    with socket.create_server(("127.0.0.1", 0)) as webhook, cluster.connect() as server:
+        server.ask("POST", SECRETS, {"metadata": {"name": "db"}, "stringData": {"a": password}})
+        server.ask("POST", CRDS, definition(webhook.getsockname()[1]))
+        wait_for("the CRD is served", lambda: server.send(
+            "POST", "/apis/example.org/v1/things", {
+                "apiVersion": "example.org/v1", "kind": "Thing", "metadata": {"name": "a"}}
+        )[0] == 201)
+        server.ask("POST", ACCOUNTS, {"metadata": {"name": "a"}})
+        revision = write(cluster, 1, "app", "first")
+        write(cluster, 1, "app", "second")
+        wait_until_shipped(cluster, 1)
+        cluster.extend()
+        try_files(cluster)
+        before = hashes(cluster.copy)
+        with cluster.serving() as copy:
+            check_refusals(cluster, copy, revision)
+            texts = [copy.request("GET", path)[1] for path in (
+                SECRETS, SECRETS + "/db", "/record/history?type=secrets&secrets=true",
+                "/apis/example.org/v2/things")]
+        webhook.setblocking(False)
+        with contextlib.suppress(BlockingIOError):
+            expect(not webhook.accept(), "the webhook is not called")
+    texts.append(cluster.query("history", "secret/db", "--show-secrets").stdout)
+    for value in password, base64.b64encode(password.encode()).decode():
+        expect(value not in "".join(texts), texts)
+        expect(not file_search.has_value(cluster.copy, value), "no file has the value")
+    for target in cluster.copy, cluster.copy + "/part-1":
+        cluster.command("server", "--data", target, "--listen", cluster.address(9), code=1,
+                        says="read-only copy")
+    expect(hashes(cluster.copy) == before, "no file has changed")
+
+
+def check_refusals(cluster, copy, revision):
+    for method, path in (("POST", CONFIGMAPS), ("DELETE", CONFIGMAPS + "/app"),
+                         ("POST", ACCOUNTS + "/a/token"),
+                         ("POST", "/record/import")):
+        expect(copy.request(method, path, {"metadata": {"name": "b"}})[0] == 405, (method, path))
+    rollback = "rollback", "configmap/app", "--to", revision, "--kubeconfig", copy.kubeconfig
+    cluster.command(*rollback, "--yes", code=1, says="read-only copy")
+    expect(copy.get(CONFIGMAPS + "/app")["data"]["a"] == "second", "nothing was written")
+    expect("no encryption key" in copy.request("GET", SECRETS + "/db")[1], "the reason")
+    foreign = https.Kubeconfig(copy.kubeconfig).context()
+    foreign.load_verify_locations(cluster.data(1) + "/pki/ca.crt")
+    for address, tls in (6443, foreign), (7443, https.unverified_context()):
+        with contextlib.suppress(*https.ERRORS), https.Client(address, tls) as client:
+            expect(client.request("GET", CONFIGMAPS)[0] in (401, 403), "a foreign user is refused")
+
+
+def tampering(cluster):
+    cluster.begin()
+    write(cluster, 1, "app", "first")
+    wait_until_shipped(cluster, 1)
+    cluster.extend()
+    write(cluster, 1, "app", "second")
+    wait_until_shipped(cluster, 1)
+    for name in "copy.manifest", "part-1/archive", "part-1/redactions", "part-1/effects":
+        changed = shutil.copytree(cluster.copy, cluster.folder + "/changed")
+        path = pathlib.Path(changed, name)
+        data = path.read_bytes()
+        path.write_bytes(data.replace(b'"timeMs":1', b'"timeMs":2') if "manifest" in name
+                         else data + b"\0")
+        cluster.verify(changed, code=4, says="signed")
+        cluster.extend(copy=changed, code=4, says="signed|damaged")
+        path.unlink()
+        cluster.verify(changed, code=1 if "manifest" in name else 4)
+        shutil.rmtree(changed)
+    cluster.extend(copy=cluster.data(1), code=2, says="neither empty nor")
+    cluster.extend("--since", "1h", "--to", "2h", copy=cluster.folder + "/new", code=2)
+    cluster.extend("--to", "24h", copy=cluster.folder + "/new", code=1)
+    cluster.command("copy", "serve", cluster.copy, "--kubeconfig", cluster.folder + "/kubeconfig",
+                    code=2, says="overwritten")
+    with Cluster(cluster.reckon, tempfile.mkdtemp(dir=cluster.folder)) as other:
+        cluster.kill(1)
+        other.begin()
+        wait_until_shipped(other, 1)
+        other.verify(cluster.copy, code=4, says="not signed with the key")
+        other.extend(copy=cluster.copy, code=2, says="another cluster")
+
+
+def period(cluster):
+    """The copy starts between two snapshots, and has nothing from before."""
+    cluster.begin()
+    hidden = os.urandom(24).hex()
+    write(cluster, 1, "app", "oldest")
+    cluster.snapshot()
+    write(cluster, 1, "app", hidden)
+    start, inside, after = (write(cluster, 1, "app", one) for one in ("start", "inside", "after"))
+    wait_until_shipped(cluster, 1)
+    cluster.extend("--since", start, "--to", inside)
+    cluster.verify()
+    listed, missing = cluster.listed("history", "configmap/app")
+    expect(listed == [inside] and f"the oldest is revision {start}," in missing, (listed, missing))
+    expect(not file_search.has_value(cluster.copy, hidden), "no earlier value")
+    cluster.extend("--since", start - 1, code=2, says="cannot grow backwards")
+    cluster.extend()
+    cluster.verify()
+    with cluster.serving() as copy:
+        expect([value_at(copy, one) for one in (start, after)] == ["start", "after"], "/at")
+        expect(value_at(copy, start - 1)[0] == 410, "the time before the period")
+
+
+def redaction(cluster):
+    """One copy ends before the redaction, and starts with a state that has the value."""
+    cluster.begin()
+    leak, purged, short = os.urandom(24).hex(), os.urandom(24).hex(), cluster.folder + "/short"
+    leaked = write(cluster, 1, "app", leak)
+    cluster.snapshot()
+    start = write(cluster, 1, "other", "first")
+    erased = write(cluster, 1, "other", purged)
+    write(cluster, 1, "other", "last")
+    clean = write(cluster, 1, "app", "clean")
+    wait_until_shipped(cluster, 1)
+    cluster.extend()
+    cluster.extend("--since", start, "--to", clean, copy=short)
+    copies = cluster.copy, short
+    expect(all(file_search.has_value(one, leak) for one in copies), "the copies have the value")
+    cluster.command("redact", "--value-stdin", "--yes", "--data", cluster.data(1), input=leak)
+    cluster.run(1, "log", "purge", "--revision", str(erased), "--yes")
+    wait_until_shipped(cluster, 1)
+    interrupt(cluster, "erasing")
+    cluster.extend()
+    cluster.extend("--to", clean, copy=short, says="erasing")
+    cluster.extend("--to", clean, copy=cluster.folder + "/new")
+    for one in *copies, cluster.folder + "/new":
+        expect(not file_search.has_value(one, leak) and not file_search.has_value(one, purged), one)
+        cluster.verify(one)
+        expect(PLACEHOLDER in cluster.query("diff", f"{start}..{clean}", copy=one).stdout, one)
+        expect(cluster.listed("history", "--all", copy=one)[0][0] == clean, "no row is added")
+    with cluster.serving() as copy:
+        expect([value_at(copy, one) for one in (leaked, clean)] == [PLACEHOLDER, "clean"], "/at")
+
+
+def gap(cluster):
+    cluster.begin()
+    first = write(cluster, 1, "app", "first")
+    write(cluster, 1, "gone", "only before the gap")
+    wait_until_shipped(cluster, 1)
+    kept = cluster.status(1)["backupIndex"]
+    cluster.ask(1, "DELETE", CONFIGMAPS + "/gone")
+    lost = write(cluster, 1, "app", "lost")
+    wait_until_shipped(cluster, 1)
+    end = cluster.status(1)["backupIndex"]
+    cluster.snapshot()
+    later = [write(cluster, 1, "app", one) for one in ("later", "last")]
+    wait_until_shipped(cluster, 1)
+    cluster.kill(1)
+    for last, _, path in cluster.files("log") + cluster.files("snapshot"):
+        if kept < last <= end:
+            path.unlink()
+    cluster.extend(says="(?s)part-1 .*part-2 .*had a gap")
+    cluster.verify()
+    listed, missing = cluster.listed("history", "configmap/app")
+    expect(listed == [later[1], later[0], first] and "had a gap" in missing, (listed, missing))
+    expect(cluster.listed("audit", "changes", "configmap/app")[0] == listed, "a report")
+    listed, missing = cluster.listed("history", "configmap/app", "--last", 2)
+    expect(listed == later[::-1] and "limit" in missing, (listed, missing))
+    expect(len(cluster.listed("history", "configmap/gone")[0]) == 1, "an object of one part")
+    cluster.query("diff", f"{first}..{later[0]}", code=1, says="had a gap")
+    cluster.query("blame", "configmap/app", "--to", first, says="first")
+    with cluster.serving() as copy:
+        expect([value_at(copy, one) for one in (first, later[0])] == ["first", "later"], "/at")
+        expect("had a gap" in value_at(copy, lost)[1], "a state in the gap is unknown")
+        expect(read_pages(copy) == [later[1], later[0], first], "pages, as the web UI reads them")
+
+
+def read_pages(client):
+    revisions, page = [], {"continue": "start"}
+    while "continue" in page:
+        page = client.get("/record/history?type=configmap&name=app&namespace=default&limit=1"
+                          "&group=releases&continue=" + page["continue"])
+        revisions += [one["who"]["revision"] for one in page["items"]]
+    return revisions
+
+
+def restore(cluster):
+    """The copy has what the restore undid, and what followed."""
+    cluster.begin()
+    leak = os.urandom(24).hex()
+    revisions = [write(cluster, 1, "app", one) for one in (leak, "kept", "undone")]
+    wait_until_shipped(cluster, 1)
+    cluster.extend()
+    cluster.kill(1)
+    former = shutil.move(cluster.data(1), cluster.folder + "/former")
+    cluster.command("restore", cluster.backup, "--backup-key", cluster.key, "--to", revisions[1],
+                    "--data", cluster.data(1))
+    cluster.start(1)
+    revisions.append(wait_for("the API answers", lambda: write(cluster, 1, "app", "restored")))
+    restored = pathlib.Path(cluster.folder, "restored.txt")
+    restored.write_text(cluster.run(1, "log", "checkpoint").stdout)
+    cluster.command("log", "check", restored, "--key", cluster.public, says="/timeline-2-")
+    cluster.command("log", "verify", "--since", restored, "--offline", "--data", former, code=1,
+                    says="from a restored cluster")
+    cluster.run(1, "log", "purge", "--revision", str(revisions[0]), "--yes")
+    wait_until_shipped(cluster, 1)
+    for copy in cluster.copy, cluster.folder + "/new":
+        cluster.extend(copy=copy, says="back to revision %d" % revisions[1])
+        cluster.verify(copy)
+        listed, missing = cluster.listed("history", "configmap/app", copy=copy)
+        expect(listed == revisions[::-1] and "a restore" in missing, (listed, missing))
+        expect(not file_search.has_value(copy, leak), "a purge reaches the former timeline")
+    cluster.command("log", "verify", "--since", restored, "--offline", "--data", cluster.copy)
+    with cluster.serving() as copy:
+        expect([value_at(copy, one) for one in revisions[2:]] == ["undone", "restored"], "/at")
+
+
+def main():
+    enter()
+    for case in selection.chosen(
+            [same_answers, no_power, tampering, period, redaction, gap, restore], sys.argv[2:]):
+        with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:
+            case(cluster)
+
+
+if __name__ == "__main__":
+    main()
