@@ -426,8 +426,9 @@ def error_chains(tree):
                 ERROR_CHAIN, "a conditional expression passes on {}: use TRY or an if statement")
 
 
-# A parenthesis directly after `?` or `:` only groups a branch, so it is one token with it.
-TERNARY_TOKEN = re.compile(r"[?:]\s*\(|[?,;(){}\[\]]|(?<!\\)\n(?=#)")
+# Parentheses directly after `?` or `:`, or after a cast there, only group a branch. So they are one
+# token with it.
+TERNARY_TOKEN = re.compile(r"[?:](?:\s*(?:\(\w[\w\s*]*\)\s*)?\()+|[?,;(){}\[\]]|(?<!\\)\n(?=#)")
 
 
 def ternary_chains(code):
@@ -442,8 +443,10 @@ def ternary_chains(code):
             elif first[-1] not in reported:
                 reported.add(first[-1])
                 yield first[-1]
-        if token[-1] in "([{":
-            first.append(first[-1] if len(token) > 1 else None)
+        if len(token) > 1:
+            first += first[-1:] * (token.count("(") - token.count(")"))
+        elif token in "([{":
+            first.append(None)
         elif token in ")]}" and len(first) > 1:
             first.pop()
         elif token in ",;\n":

@@ -202,6 +202,9 @@ BAD = [
     ("chained-ternaries", "src/log/new.c", "x = a ? 1\n    : b ? 2\n    : 3;\n", "chained"),
     ("chained-ternaries", "src/log/new.c", "x = a ? b ? 1 : 2 : 3;\n", "chained"),
     ("chained-ternaries", "src/log/new.c", "x = a ? (b ? 1 : 2) : 3;\n", "chained"),
+    ("chained-ternaries", "src/log/new.c", "x = a ? (int)(b ? 1 : 2) : 3;\n", "chained"),
+    ("chained-ternaries", "src/log/new.c", "x = a ? ((b ? 1 : 2)) : 3;\n", "chained"),
+    ("chained-ternaries", "src/log/new.c", "x = a ? 0 : ((char *)(b ? c : d));\n", "chained"),
     ("chained-ternaries", "src/log/new.h", "x = a ? 1 : (b ? 2 : 3);\n", "chained"),
     ("chained-ternaries", "tests/new.c", "f(a ? g(1, 2) : b[0] ? (struct c){3, 4} : d);\n",
      "chained"),
@@ -321,6 +324,7 @@ class Rules(unittest.TestCase):
         for text in ("f(a ? 1 : 2, b ? 3 : 4);",
                      "x = a ? 1 : 2;\ny = b ? 3 : 4;",
                      "x = (a ? 1 : 2) + (b ? 3 : 4);",
+                     "x = a ? (int)f(b ? 1 : 2) : (*g)(c ? 1 : 2);",
                      "x = a ? f(b ? 1 : 2) : c[d ? 0 : 1];",
                      "x = a ? '?' : \"b ? c : d\"; /* e ? f : g ? h : i */",
                      "#define A a ? 1 : 2\n#define B b ? 3 : 4\n"):

@@ -50,7 +50,8 @@ function drawNode({ object, x, y }, shown, members, open) {
   const own = members.filter(({ workload }) => keyOf(workload) === keyOf(object));
   const incident = own.find(({ end }) => !end) ?? own[0];
   const isChanged = shown.cause && keyOf(shown.cause.object) === keyOf(object);
-  const status = incident ? (incident.end ? "Recovered" : incident.symptom) : isChanged && "Changed";
+  const health = incident?.end ? "Recovered" : incident?.symptom;
+  const status = incident ? health : isChanged && "Changed";
   const attributes = {
     class: `step${incident && !incident.end ? " failing" : ""}${isChanged ? " culprit" : ""}`,
     title: `${nameOf(object)}${namespace ? ` in ${namespace}` : ""}${status ? `: ${status}` : ""}`,

@@ -10,7 +10,15 @@ const ALWAYS = new Set(["deployments", "statefulsets", "daemonsets"]);
 const isLongRunning = ({ group, resource }) => group === "apps" && ALWAYS.has(resource);
 
 // Unhealthy first, then recovered, then the rest, and deleted workloads last.
-const rank = (lane) => (lane.ongoing ? 0 : lane.isDeleted ? 3 : lane.incidents.length > 0 ? 1 : 2);
+function rank({ ongoing, isDeleted, incidents }) {
+  if (ongoing) {
+    return 0;
+  }
+  if (isDeleted) {
+    return 3;
+  }
+  return incidents.length > 0 ? 1 : 2;
+}
 
 // Adds the causes of a lane's incidents to its changes, and finds when its workload existed.
 function finish(lane) {

@@ -22,10 +22,15 @@ function tickLabel(date, hasSeconds) {
 }
 
 function drawStatus({ object, ongoing, isDeleted, incidents }) {
-  const [name, text] = ongoing ? ["bad", symptomOf(ongoing)] : isDeleted ? ["gone", LISTED.has(object.resource) ? "Deleted" : "Incident ended"]
-    : incidents.length > 0 ? ["good", "Recovered"] : ["good", "Healthy"];
+  const condition = (name, text) => h("span", { class: `condition ${name}` }, text);
 
-  return h("span", { class: `condition ${name}` }, text);
+  if (ongoing) {
+    return condition("bad", symptomOf(ongoing));
+  }
+  if (isDeleted) {
+    return condition("gone", LISTED.has(object.resource) ? "Deleted" : "Incident ended");
+  }
+  return condition("good", incidents.length > 0 ? "Recovered" : "Healthy");
 }
 
 function describe({ incident, changes }, now) {
