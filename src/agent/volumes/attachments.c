@@ -109,7 +109,8 @@ void attachments_release(void *attachments, const char *pod_uid)
     }
 }
 
-/* List the distinct volumes in use. Returns true if the stored list differs. */
+/* List the distinct volumes in use. Returns true if the stored list differs.
+ * See kubernetes pkg/kubelet/volumemanager/volume_manager.go, GetVolumesInUse(). */
 static bool list_volumes(const struct attachments *self, struct tree *tree, struct doc *out_list)
 {
     struct doc list = doc_array();
@@ -189,7 +190,8 @@ static void end_if_late(struct wait *wait)
     }
 }
 
-/* Only such a driver's limit tells the scheduler to put the pod's replacement elsewhere. */
+/* Only such a driver's limit tells the scheduler to put the pod's replacement elsewhere.
+ * See kubernetes pkg/volume/csi/csi_plugin.go, VerifyExhaustedResource(). */
 static void on_driver_found(void *data, const struct error *error, const struct doc *doc)
 {
     struct wait *wait = data;

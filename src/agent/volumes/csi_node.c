@@ -42,7 +42,8 @@ struct csi_node {
 
 /* -- Publishing -------------------------------------------------------------------------------- */
 
-/* Select the drivers whose topology does not conflict with the Node's labels. */
+/* Select the drivers whose topology does not conflict with the Node's labels.
+ * See kubernetes pkg/volume/csi/nodeinfomanager/nodeinfomanager.go, updateTopologyLabels(). */
 static struct csi_node_info select_drivers(const struct csi_node *self, struct csi_driver *selected)
 {
     struct csi_node_info info = {.name = self->options.name, .drivers = selected};
@@ -152,7 +153,8 @@ static void on_patched(void *data, const struct api_outcome *outcome)
     }
 }
 
-/* Send the next update that the API needs, if any. */
+/* Send the next update that the API needs, if any. For the Node's and the CSINode's fields, see
+ * kubernetes pkg/volume/csi/nodeinfomanager/nodeinfomanager.go, InstallCSIDriver(). */
 static void publish_next(struct csi_node *self)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
@@ -210,7 +212,8 @@ static int compare_names(const void *one, const void *other)
     return strcmp(((const struct csi_driver *)one)->name, ((const struct csi_driver *)other)->name);
 }
 
-/* Read from the CSIDrivers how often each driver's volume limit must be refreshed. */
+/* Read from the CSIDrivers how often each driver's volume limit must be refreshed.
+ * See kubernetes pkg/volume/csi/csi_node_updater.go, syncDriverUpdater(). */
 static void on_drivers_listed(void *data, const struct api_outcome *outcome)
 {
     struct csi_node *self = data;

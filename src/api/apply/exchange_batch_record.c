@@ -15,7 +15,8 @@
 
 enum { HELM_RELEASE_MAX = 32 << 20 };
 
-/* This fails on a mirror that has only the digests of Secrets. */
+/* This fails on a mirror that has only the digests of Secrets. For the format, see helm
+ * pkg/storage/driver/util.go, decodeRelease(), and pkg/release/v1/release.go. */
 static enum err read_manifest(struct exchange *exchange, const struct schema_kind *kind)
 {
     AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
@@ -30,7 +31,8 @@ static enum err read_manifest(struct exchange *exchange, const struct schema_kin
         tree_text(&release, "manifest"));
 }
 
-/* Flux may keep Helm's records outside the release's namespace. */
+/* Flux may keep Helm's records outside the release's namespace.
+ * See helm-controller docs/spec/v2/helmreleases.md, "Storage namespace". */
 static struct bytes find_storage(struct exchange *exchange)
 {
     const struct gitops_release *release = &exchange_batch_of(exchange)->release;

@@ -7,7 +7,8 @@
  * A key names a node. A volume is detached when no pod on the node uses it and the node reports it
  * as unmounted (status.volumesInUse). It is force-detached once the node has been unready, and no
  * pod with volumes has left it, for FORCED_MS, or immediately if the out-of-service taint confirms
- * that the node is off (Kubernetes, "Node Shutdowns").
+ * that the node is off. See kubernetes pkg/controller/volume/attachdetach/reconciler/reconciler.go,
+ * reconcile(). Its timer runs from the request to detach, however long the node has been unready.
  */
 #include <string.h>
 
@@ -188,7 +189,8 @@ static void requeue_after(struct pass *pass, uint64_t delay_ms)
 
 /* Whether the volume needs a VolumeAttachment. It does not if the driver has neither a CSIDriver
  * nor an entry in the node's CSINode. An existing attachment is kept while the CSIDriver is
- * missing, as when the driver is being replaced. */
+ * missing, as when the driver is being replaced. This differs from kubernetes
+ * pkg/volume/csi/csi_plugin.go, skipAttach(), which attaches whenever the CSIDriver is missing. */
 static enum err needs_attaching(
     const struct pass *pass, const char *name, struct bytes driver, bool *out_needs)
 {
@@ -483,7 +485,7 @@ static bool may_detach(struct pass *pass, struct bytes volume)
 /* -- The node ---------------------------------------------------------------------------------- */
 
 /* The entry of status.volumesInUse, "kubernetes.io/csi/DRIVER^HANDLE", for which the attachment was
- * made. */
+ * made. See kubernetes pkg/volume/csi/csi_plugin.go, GetVolumeName(). */
 static struct bytes find_in_use(const struct pass *pass, const struct doc *attachment)
 {
     FOR_EACH (entry, GET_LIST(&pass->doc, Node.status.volumesInUse)) {
