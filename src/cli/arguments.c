@@ -474,12 +474,15 @@ static const struct subcommand *find_subcommand(int argc, char **argv, int *out_
 static enum err read_help(int argc, char **argv, struct arguments *out_arguments,
     const struct subcommand **out_subcommand, struct error *error)
 {
+    const bool has_all = argc > 0 && (strcmp(argv[0], "--all") == 0 || strcmp(argv[0], "-a") == 0);
     int words;
 
+    argc -= has_all;
+    argv += has_all;
     out_arguments->help = true;
-    out_arguments->all = argc == 1 && (strcmp(argv[0], "--all") == 0 || strcmp(argv[0], "-a") == 0);
+    out_arguments->all = has_all && argc == 0;
     *out_subcommand = find_subcommand(argc, argv, &words);
-    if (*out_subcommand != NULL || argc == 0 || out_arguments->all) {
+    if (*out_subcommand != NULL || argc == 0) {
         return ERR_OK;
     }
     out_arguments->group = is_group(argv[0]) ? argv[0] : NULL;

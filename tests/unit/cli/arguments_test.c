@@ -124,6 +124,8 @@ static void help_asks_for_nothing_else(void **cmocka_state)
     assert_int_equal(parse("reckon --help"), ERR_OK);
     assert_null(subcommand);
     assert_true(arguments.help);
+    assert_int_equal(parse("reckon help --all init"), ERR_OK);
+    assert_string_equal(subcommand->words, "init");
     assert_int_equal(parse("reckon member remove --help"), ERR_OK);
     assert_true(arguments.help);
     assert_int_equal(parse("reckon member remove -h"), ERR_OK);
