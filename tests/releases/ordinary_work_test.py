@@ -155,12 +155,32 @@ class Work:
             wait_for("the Job has expired", retry_on=(),
                      condition=lambda: not self.cluster.find(Key("Job", self.namespace, "once")))
 
+    def delete_owners(self):
+        """The claims get no volumes, so their pods stay pending."""
+        self.apply(workload("left"), rollout="deployment/left")
+        self.kubectl("delete deployment/left --cascade=orphan", "deployment/left")
+        store = workload("store", kind="StatefulSet")
+        store["spec"].update(
+            persistentVolumeClaimRetentionPolicy={"whenDeleted": "Delete"},
+            podManagementPolicy="Parallel",
+            volumeClaimTemplates=[{"metadata": {"name": "data"}, "spec": {
+                "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}}}])
+        claims = Key("PersistentVolumeClaim", self.namespace, "")
+        with self.step("statefulset/store", "statefulset/store"):
+            self.cluster.create(Key("StatefulSet", self.namespace, "store"), spec=store["spec"])
+            wait_for("the claims have owners", lambda: sum(
+                "ownerReferences" in one["metadata"]
+                for one in self.cluster.find(claims)["items"]) == 2)
+            self.cluster.check("kubectl -n %s delete statefulset/store" % self.namespace)
+            wait_for("the claims are gone", lambda: not self.cluster.find(claims)["items"])
+
     def do_round(self, number):
         self.namespace = "shop-%d" % number
         self.kubectl("create namespace " + self.namespace, "namespace/" + self.namespace)
         self.use_argo_cd()
         self.use_helm()
         self.use_kubectl()
+        self.delete_owners()
         self.kubectl("delete namespace " + self.namespace, "namespace/" + self.namespace)
 
 

@@ -14,6 +14,7 @@
 #include "server/mirror/mirror_routine.h"
 #include "state/mirror.h"
 #include "state/object_peek.h"
+#include "state/view_resource.h"
 
 #define UNKNOWN "unknown"
 #define SYSTEM_ACCOUNT "system:serviceaccount:kube-system:"
@@ -128,6 +129,42 @@ static bool is_terminating(const struct view *view, struct bytes namespace)
     const struct object *object = namespace.size > 0 ? view_get(view, &key) : NULL;
 
     return object != NULL && object_peek_has(object, "metadata", "deletionTimestamp");
+}
+
+/* Only workloads count. An owner of another kind may be missing because it is not recorded. */
+static bool is_lost(const struct view *view, struct bytes namespace, const struct doc *reference)
+{
+    static const struct {
+        const char *version, *kind, *group, *resource;
+    } workloads[] = {{"v1", "Pod", "", "pods"}, {"apps/v1", "DaemonSet", "apps", "daemonsets"},
+        {"apps/v1", "Deployment", "apps", "deployments"},
+        {"apps/v1", "ReplicaSet", "apps", "replicasets"},
+        {"apps/v1", "StatefulSet", "apps", "statefulsets"},
+        {"batch/v1", "CronJob", "batch", "cronjobs"}, {"batch/v1", "Job", "batch", "jobs"}};
+
+    for (size_t i = 0; i < sizeof workloads / sizeof workloads[0]; i++) {
+        if (text_is(GET_TEXT(reference, OwnerReference.apiVersion), workloads[i].version) &&
+            text_is(GET_TEXT(reference, OwnerReference.kind), workloads[i].kind)) {
+            const struct object *owner = view_get_named(view, workloads[i].group,
+                workloads[i].resource, namespace, GET_TEXT(reference, OwnerReference.name));
+
+            return owner == NULL || object_peek_has(owner, "metadata", "deletionTimestamp");
+        }
+    }
+    return false;
+}
+
+static bool has_lost_owners(
+    const struct view *view, struct bytes namespace, const struct doc *object)
+{
+    const struct doc *references = GET(object, Object.metadata.ownerReferences);
+
+    FOR_EACH (reference, references) {
+        if (!is_lost(view, namespace, reference)) {
+            return false;
+        }
+    }
+    return namespace.size > 0 && tree_count(references) > 0;
 }
 
 static void set_unknown_author(
@@ -341,7 +378,8 @@ static struct bytes attribute(struct mirror_host *host, const struct view *view,
         take_manager(write.manager, author);
     } else {
         set_unknown_author(&(struct mirror_routine_change){&write, versions, &query.key,
-                               is_terminating(view, query.key.namespace)},
+                               is_terminating(view, query.key.namespace),
+                               has_lost_owners(view, query.key.namespace, versions->before)},
             author);
     }
     take_candidates(tree, &found, author);

@@ -125,6 +125,51 @@ static bool is_finalized_at_once(const struct mirror_routine_change *change)
                mirror_write_deleted_ms(change->versions->before) + FINALIZE_MS;
 }
 
+/* -- Garbage collection ------------------------------------------------------------------------ */
+
+/* A claim outlasts its deletion until its pods have stopped. */
+static bool is_protected_claim(const struct doc *object)
+{
+    const struct doc *finalizers = GET(object, Object.metadata.finalizers);
+
+    return tree_count(finalizers) == 1 &&
+           text_is(doc_bytes(&finalizers->elements[0]), "kubernetes.io/pvc-protection");
+}
+
+/* pkg/controller/garbagecollector/garbagecollector.go */
+static bool is_collected(const struct mirror_routine_change *change)
+{
+    return change->has_lost_owners &&
+           (change->write->request.type == MIRROR_AUDIT_DELETE ||
+               (is_deletion(change) && is_protected_claim(change->versions->before)));
+}
+
+/* orphanDependents() in the same file, after a deletion with --cascade=orphan. */
+static bool is_orphaned(const struct mirror_routine_change *change)
+{
+    static const char *const ignored[] = {
+        "generation", "managedFields", "ownerReferences", "resourceVersion", NULL};
+    const struct mirror_write_versions *versions = change->versions;
+
+    return change->has_lost_owners && is_update(change) &&
+           GET_COUNT(versions->after, Object.metadata.ownerReferences) == 0 &&
+           !mirror_write_changes_spec(versions) &&
+           !mirror_write_differs(GET(versions->before, Object.metadata),
+               GET(versions->after, Object.metadata), ignored);
+}
+
+/* kubernetes-sigs/sig-storage-lib-external-provisioner, shouldDelete() in controller/controller.go
+ */
+static bool is_reclaimed_volume(const struct mirror_routine_change *change)
+{
+    const struct doc *volume = change->versions->before;
+
+    return is_resource(change, "", "persistentvolumes") &&
+           change->write->request.type == MIRROR_AUDIT_DELETE &&
+           TEXT_IS(volume, PersistentVolume.status.phase, "Released") &&
+           TEXT_IS(volume, PersistentVolume.spec.persistentVolumeReclaimPolicy, "Delete");
+}
+
 /* -- Namespaces and Services ------------------------------------------------------------------- */
 
 /* It has no field that a manager could own (pkg/controller/serviceaccount). */
@@ -231,7 +276,8 @@ static bool ends_refresh(const struct mirror_routine_change *change)
 bool mirror_routine_includes(const struct mirror_routine_change *change)
 {
     return is_by_owner(change) || mirror_routine_is_binding(change) || is_by_kubelet(change) ||
-           is_expired_job(change) || is_finalized_at_once(change) || is_default_account(change) ||
+           is_expired_job(change) || is_finalized_at_once(change) || is_collected(change) ||
+           is_orphaned(change) || is_reclaimed_volume(change) || is_default_account(change) ||
            is_namespace_content(change) || is_empty_namespace(change) ||
            is_released_address(change) || removes_obsolete_taints(change) || ends_refresh(change);
 }

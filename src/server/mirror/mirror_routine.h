@@ -17,6 +17,7 @@ struct mirror_routine_change {
     const struct mirror_write_versions *versions;
     const struct object_key *key;
     bool is_namespace_terminating;
+    bool has_lost_owners; /* It had owners, and each of them is terminating or gone. */
 };
 
 bool mirror_routine_includes(const struct mirror_routine_change *change);

@@ -8,7 +8,7 @@
 #define DELETED(time) "deletionTimestamp: '1970-01-01T00:" time "Z'"
 #define STOPPING "metadata: {" DELETED("10:20") ", deletionGracePeriodSeconds: 30}"
 
-static bool is_listed, is_namespace_terminating;
+static bool is_listed, is_namespace_terminating, has_lost_owners;
 
 static bool is_routine(
     const char *group, const char *resource, const char *before, const char *after)
@@ -21,8 +21,8 @@ static bool is_routine(
         .is_listed = is_listed};
     const struct mirror_write write = mirror_write_describe(&versions, yaml_doc_arena());
 
-    return mirror_routine_includes(
-        &(struct mirror_routine_change){&write, &versions, &key, is_namespace_terminating});
+    return mirror_routine_includes(&(struct mirror_routine_change){
+        &write, &versions, &key, is_namespace_terminating, has_lost_owners});
 }
 
 TEST(a_binding_hides_no_other_edit)
@@ -81,6 +81,36 @@ TEST(a_namespace_is_deleted_in_one_row)
     assert_true(is_routine("", "namespaces", NAMESPACE("False"), NULL));
     assert_false(is_routine("", "namespaces", NAMESPACE("True"), NULL));
     assert_false(is_routine("", "namespaces", "", NAMESPACE("False")));
+}
+
+#define OWNED "metadata: {ownerReferences: [{kind: StatefulSet, name: db, controller: true}]}"
+#define HELD(finalizer) "metadata: {finalizers: [" finalizer "], " DELETED("09:00") "}"
+
+TEST(garbage_collection_is_routine_only_after_the_deletion_of_the_owner)
+{
+    static const char claims[] = "persistentvolumeclaims";
+
+    assert_false(is_routine("", claims, OWNED, NULL));
+    assert_false(is_routine("apps", "replicasets", OWNED, "metadata: {}"));
+    assert_false(is_routine("", claims, HELD("kubernetes.io/pvc-protection"), NULL));
+    has_lost_owners = true;
+    assert_true(is_routine("", claims, OWNED, NULL));
+    assert_true(is_routine("", claims, HELD("kubernetes.io/pvc-protection"), NULL));
+    assert_false(is_routine("", claims, HELD("example.com/stuck"), NULL));
+    assert_true(is_routine("apps", "replicasets", OWNED, "metadata: {}"));
+    assert_false(is_routine("apps", "replicasets", OWNED, "metadata: {labels: {a: b}}"));
+    assert_false(is_routine("apps", "replicasets", OWNED ", spec: {a: b}", "metadata: {}"));
+    has_lost_owners = false;
+}
+
+#define VOLUME(policy, phase)                                                                      \
+    "spec: {persistentVolumeReclaimPolicy: " policy "}, status: {phase: " phase "}"
+
+TEST(only_the_deletion_of_a_reclaimed_volume_is_routine)
+{
+    assert_true(is_routine("", "persistentvolumes", VOLUME("Delete", "Released"), NULL));
+    assert_false(is_routine("", "persistentvolumes", VOLUME("Retain", "Released"), NULL));
+    assert_false(is_routine("", "persistentvolumes", VOLUME("Delete", "Bound"), NULL));
 }
 
 TEST(only_the_addresses_of_services_are_routine)
