@@ -16,6 +16,7 @@
 #include "history/diff/field_hunks.h"
 #include "history/rollback/execution/rollback_manifests.h"
 #include "history/rollback/plan/doc_path.h"
+#include "history/rollback/plan/rollback_derived.h"
 #include "history/rollback/plan/rollback_parts.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
@@ -86,6 +87,10 @@ static void show_fields(struct exchange *exchange, struct tree *tree,
     SET_FIELD(tree, result, PlanChange.words,
         doc_string(diff_summarize(tree, &diff, DIFF_LIST, FIELDS_SHOWN).text));
     SET_FIELD(tree, result, PlanChange.fields, fields);
+    if (rollback->scan.history.release.is_found && step->verb == ROLLBACK_RESTORE &&
+        rollback_derived_covers(&diff)) {
+        SET_FIELD(tree, result, PlanChange.versionOnly, doc_bool(true));
+    }
 }
 
 static struct doc show_readers(

@@ -63,6 +63,10 @@ enum release_summary_part release_summary_part_of(const struct diff_field *field
     static const char *const versions[] = {"app.kubernetes.io/version", "helm.sh/chart", NULL};
     static const char *const checksums[] = {"checksum", "hash", NULL};
 
+    /* Services and service meshes commonly route by this label of a pod. */
+    if (text_ends_with(path, "template.metadata.labels.version")) {
+        return RELEASE_SUMMARY_SETTINGS;
+    }
     if (has_key(path, "metadata.labels", versions) ||
         text_ends_with(path, "metadata.labels.chart") ||
         text_ends_with(path, "metadata.labels.version")) {

@@ -95,6 +95,16 @@ TEST(any_other_field_makes_a_change_matter)
     assert_false(release_summary_is_version_only(yaml_doc("{change: changed}")));
 }
 
+TEST(the_version_label_of_pods_is_a_setting)
+{
+    add("web", "changed",
+        "{path: metadata.labels.version, before: blue, after: green}, "
+        "{path: spec.template.metadata.labels.version, before: blue, after: green}",
+        false);
+    assert_string_equal(
+        finish(), "web: spec.template.metadata.labels.version blue → green, 1 version label");
+}
+
 TEST(only_a_digest_is_a_checksum)
 {
     add("web", "changed",

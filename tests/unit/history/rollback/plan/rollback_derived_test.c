@@ -30,6 +30,26 @@ TEST_WITH(other_labels_and_annotations_still_conflict, NULL, script_teardown)
         "keep cm/a [hash]");
 }
 
+#define VERSION "app.kubernetes.io/version"
+#define PODS(key, value) "deploy/d spec.template.metadata.labels: {" key ": " #value "}"
+#define RELEASES(key) PODS(key, v1) "; then; " PODS(key, v2) "; after; " PODS(key, v3)
+
+TEST_WITH(a_pod_label_that_may_be_selected_still_conflicts, NULL, script_teardown)
+{
+    REVERT(RELEASES("version"), "keep deploy/d [version]");
+    REVERT(RELEASES(VERSION), "");
+    REVERT("svc/s spec.selector: {app: d}; " RELEASES(VERSION), "");
+    REVERT("svc/s spec.selector: {" VERSION ": v1}; " RELEASES(VERSION), "keep deploy/d [version]");
+    REVERT("svc/s spec.selector: {" VERSION ": v1}; " PODS(VERSION,
+               v1) "; then; delete svc/s; " PODS(VERSION, v2) "; after; " PODS(VERSION, v3),
+        "undelete svc/s, keep deploy/d [version]");
+    REVERT("pdb/p spec.selector.matchLabels: {" VERSION ": v1}; " RELEASES(VERSION),
+        "keep deploy/d [version]");
+    REVERT("netpol/n spec.egress: [{to: [{podSelector: {matchExpressions: [{key: " VERSION
+           ", operator: In, values: [v1]}]}}]}]; " RELEASES(VERSION),
+        "keep deploy/d [version]");
+}
+
 TEST_WITH(a_new_object_is_deleted_despite_a_later_version_label, NULL, script_teardown)
 {
     script_given("then; cm/a " CHART(2) "; after; cm/a " CHART(3));
