@@ -156,8 +156,12 @@ static void record_secrets(struct exchange *exchange, struct inquiry *inquiry)
 {
     const struct query_subject *subject = &inquiry->subject;
     const enum query_verb verb = inquiry->core.question.verb;
+    /* A release has its records in Secrets, and may have members in any namespace. */
+    const bool has_release = query_question_names_release(&inquiry->core.question);
     /* These also read objects other than their subject. */
-    const bool is_wide = verb == QUERY_WHY || verb == QUERY_INCIDENTS || verb == QUERY_BACKTEST;
+    const bool is_wide =
+        has_release || verb == QUERY_WHY || verb == QUERY_INCIDENTS || verb == QUERY_BACKTEST;
+    const struct bytes none = {0};
 
     inquiry->shows_values = inquiry->core.question.request.secrets;
     if (!inquiry->shows_values || !may_see_secrets(inquiry) ||
@@ -166,7 +170,10 @@ static void record_secrets(struct exchange *exchange, struct inquiry *inquiry)
     }
     inquiry->recorded = (struct object_key){.resource = bytes_of_string("secrets"),
         .namespace = subject->namespace,
-        .name = is_wide ? bytes_of(NULL, 0) : subject->name};
+        .name = is_wide ? none : subject->name};
+    if (has_release && may_read(exchange, inquiry, builtin_kind(KIND_SECRET), none, none)) {
+        inquiry->recorded.namespace = none;
+    }
     exchange_audit_secrets(exchange, inquiry->recorded.namespace, inquiry->recorded.name);
 }
 

@@ -16,6 +16,7 @@
 #include "history/releases/helm_payload.h"
 #include "history/releases/release_summary.h"
 #include "schema/history/history_field.h"
+#include "state/mirror.h"
 
 enum { SCRATCH_MAX = 256 << 20 };
 
@@ -28,7 +29,7 @@ struct release_row {
 struct release_tally {
     struct release_summary summary;
     struct doc deferred; /* Changes that may be parts of renames, and are not in the summary yet. */
-    struct doc who;      /* The author of the newest change; null before that. */
+    struct doc who;      /* The newest author who is known, if any; null before the first change. */
 };
 
 /* `item` describes the change, or is null for one of the record. */
@@ -38,7 +39,9 @@ static enum err add_to_tally(struct history_listing *listing, const struct past_
     struct release_tally *tally = listing->tally;
     struct tree *tree = listing->tree;
 
-    if (tally->who.type == DOC_NULL) {
+    if (tally->who.type == DOC_NULL ||
+        (TEXT_IS(&tally->who, Author.authorSource, "none") &&
+            !text_is(change->header->actor.method, MIRROR_BY_NONE))) {
         tally->who = query_author(listing->history_query, tree, change);
     }
     if (item.type == DOC_NULL) {

@@ -154,6 +154,14 @@ static struct bytes reference_of(const struct history_request *request)
     return request->release.size > 0 ? request->release : request->releases_of;
 }
 
+bool query_question_names_release(const struct query_question *question)
+{
+    const struct history_request *request = &question->request;
+
+    return reference_of(request).size > 0 || release_is_reference(request->from) ||
+           release_is_reference(request->to) || release_is_reference(request->failing_since);
+}
+
 static enum err check_release_parameters(const struct history_request *request, struct error *error)
 {
     if (request->release.size > 0 &&
@@ -284,10 +292,7 @@ static enum err explain(enum err err, const struct question_run *run)
             "a purge has erased a part of a changed object, so a plan would be wrong");
     }
     if (err == ERR_NOT_FOUND) {
-        return query_question_fail_absent(run,
-            text_format(run->arena, "the retained history has no record of %.*s/%.*s",
-                TEXT_OF(request->type), TEXT_OF(request->name)),
-            run->error);
+        return query_question_fail_absent(run, query_question_describe_unrecorded(run), run->error);
     }
     return err == ERR_FORBIDDEN
                ? error_set(run->error, err,

@@ -39,6 +39,9 @@ struct query_question {
 const char *query_verb_name(enum query_verb verb);
 enum query_verb query_verb_find(struct bytes word);
 
+/* Whether the question is about a release, or has one as a point in time. */
+bool query_question_names_release(const struct query_question *question);
+
 /* The resolved subject of a query. */
 struct query_subject {
     const struct schema_kind *kind; /* NULL: objects of all kinds. */

@@ -44,8 +44,11 @@ static void check_access_elsewhere(const struct question_run *run)
     (void)coverage_check_access(&everywhere, 0);
     if (everywhere.is_restricted) {
         coverage_add(coverage, COVERAGE_PERMISSIONS,
-            bytes_of_string("you may not list all resources cluster-wide, so a release may have "
-                            "changed more outside this namespace"));
+            text_format(run->arena, "%s, so a release may have changed more outside this namespace",
+                run->question->request.secrets &&
+                        run->question->request.group == HISTORY_GROUP_RELEASES
+                    ? "--show-secrets or your permissions limit the query to this namespace"
+                    : "you may not list all resources cluster-wide"));
     }
 }
 

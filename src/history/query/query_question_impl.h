@@ -53,10 +53,15 @@ MUST_USE enum err query_question_resolve_release(const struct question_run *run,
 MUST_USE enum err query_question_find_release_end(
     const struct question_run *run, struct bytes text, struct when *out_when);
 
+/* The same for `from` and `to`, which both name releases. A diff needs two of one name. */
+MUST_USE enum err query_question_find_release_range(
+    const struct question_run *run, struct when *out_from, struct when *out_to);
+
 /* Whether the question is a diff from a release to a later one of the same name, or to now. */
 bool query_question_compares_releases(const struct question_run *run);
 
-/* If it is, limit `diff` to the objects that the releases in between changed. */
+/* If it is, limit `diff` to the objects that the releases in between changed. A diff to now also
+ * has those with the release's marks that others have changed. */
 MUST_USE enum err query_question_narrow_diff(
     const struct question_run *run, struct query_diff *diff);
 
@@ -85,6 +90,9 @@ MUST_USE enum err query_question_check_session(
     const struct question_run *run, struct coverage_period *period, struct doc *answer);
 
 /* -- query_question_subject.c ------------------------------------------------------------------ */
+
+/* The statement that the log has nothing about the object that the question names. */
+struct bytes query_question_describe_unrecorded(const struct question_run *run);
 
 /*
  * If `answer` has no items because its subject never existed, say so in its member "unknown". Users

@@ -121,8 +121,12 @@ enum err query_question_find_period(struct question_run *run)
     if (request->revision != 0) {
         return find_entry(run);
     }
-    TRY(start.size > 0 ? parse(run, start, &from) : ERR_OK);
-    TRY(request->to.size > 0 ? parse(run, request->to, &to) : ERR_OK);
+    if (release_is_reference(start) && release_is_reference(request->to)) {
+        TRY(query_question_find_release_range(run, &from, &to));
+    } else {
+        TRY(start.size > 0 ? parse(run, start, &from) : ERR_OK);
+        TRY(request->to.size > 0 ? parse(run, request->to, &to) : ERR_OK);
+    }
     TRY(find(run, start.size > 0 ? &from : NULL, has_end ? &to : NULL, period));
     if (period->starts_earlier && needs_exact_start(run, start.size > 0 ? &from : NULL)) {
         return ERR_GONE;

@@ -12,6 +12,7 @@
 #include "history/query/query_releases.h"
 #include "history/releases/release_summary.h"
 #include "schema/history/history_field.h"
+#include "state/object_map.h"
 
 enum { KEYS_SIZE_MAX = 64 << 20 };
 
@@ -50,16 +51,15 @@ enum err query_question_resolve_release(const struct question_run *run,
                : err;
 }
 
-enum err query_question_find_release_end(
-    const struct question_run *run, struct bytes text, struct when *out_when)
+static enum err find_ended(const struct question_run *run, struct release_finder *finder,
+    struct bytes text, const struct release **out_release)
 {
-    AUTO(release_finder_deinit) struct release_finder finder = {.query = run->query};
     struct release_reference reference = {0};
     const struct release *release = NULL;
     enum err err;
 
     TRY(parse(run, text, &reference));
-    err = query_question_resolve_release(run, &finder, &reference, &release);
+    err = query_question_resolve_release(run, finder, &reference, &release);
     if (err == ERR_NOT_FOUND) {
         error_prefix(run->error, "%.*s", TEXT_OF(text));
     }
@@ -68,7 +68,62 @@ enum err query_question_find_release_end(
         return error_set(run->error, ERR_INVALID,
             "%.*s has not ended, so it is no point in time yet", TEXT_OF(text));
     }
+    *out_release = release;
+    return ERR_OK;
+}
+
+enum err query_question_find_release_end(
+    const struct question_run *run, struct bytes text, struct when *out_when)
+{
+    AUTO(release_finder_deinit) struct release_finder finder = {.query = run->query};
+    const struct release *release = NULL;
+
+    TRY(find_ended(run, &finder, text, &release));
     *out_when = (struct when){.revision = release->last};
+    return ERR_OK;
+}
+
+static bool have_one_name(const struct release *a, const struct release *b)
+{
+    return a->tool == b->tool && bytes_are_equal(a->namespace, b->namespace) &&
+           bytes_are_equal(a->name, b->name);
+}
+
+/* After a reinstall, the newest match of a range's start may be later than the range's end. */
+static enum err prefer_earlier_start(const struct question_run *run, struct release_finder *finder,
+    const struct release *end, const struct release **start)
+{
+    struct release_reference reference = {0};
+    enum err err;
+
+    TRY(parse(run, run->question->request.from, &reference));
+    if ((*start)->first <= end->first || reference.revision != 0 || reference.version.size == 0) {
+        return ERR_OK;
+    }
+    reference.revision = end->first;
+    err = release_finder_resolve(finder, &reference, start, &(struct error){0});
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err query_question_find_release_range(
+    const struct question_run *run, struct when *out_from, struct when *out_to)
+{
+    AUTO(release_finder_deinit) struct release_finder finder = {.query = run->query};
+    const struct history_request *request = &run->question->request;
+    const struct release *start = NULL, *end = NULL;
+
+    TRY(find_ended(run, &finder, request->from, &start));
+    TRY(find_ended(run, &finder, request->to, &end));
+    if (run->question->verb == QUERY_DIFF && start->tool != GITOPS_NONE &&
+        end->tool != GITOPS_NONE && !have_one_name(start, end)) {
+        return error_set(run->error, ERR_INVALID,
+            "%.*s and %.*s differ in their name or namespace: a diff compares the same objects "
+            "at two times",
+            TEXT_OF(request->from), TEXT_OF(request->to));
+    }
+    TRY(prefer_earlier_start(run, &finder, end, &start));
+    *out_from = (struct when){.revision = start->last};
+    *out_to = (struct when){.revision = end->last};
     return ERR_OK;
 }
 
@@ -77,12 +132,15 @@ enum err query_question_find_release_end(
 struct members {
     const struct question_run *run;
     struct release_finder finder;
-    struct buffer keys; /* An array of struct bytes, which belong to the finder. */
+    const struct release *start;
+    struct object_map marked; /* A version of each changed object that has the release's marks. */
+    struct buffer keys;       /* An array of struct bytes, which belong to the finder or the map. */
 };
 
 static void members_deinit(struct members *members)
 {
     release_finder_deinit(&members->finder);
+    object_map_deinit(&members->marked);
     buffer_deinit(&members->keys);
 }
 
@@ -105,6 +163,39 @@ static enum err on_compared(void *data, const struct release *release)
         }
     }
     return ERR_OK;
+}
+
+static enum err on_change(void *data, const struct past_change *change)
+{
+    struct members *members = data;
+    struct object *object = change->before != NULL ? change->before : change->after;
+    bool has_marks = false;
+    struct bytes key;
+
+    if (object == NULL || object_map_get(&members->marked, change->key) != NULL) {
+        return ERR_OK;
+    }
+    TRY(release_finder_has_marks(&members->finder, members->start, object, &has_marks));
+    if (!has_marks) {
+        return ERR_OK;
+    }
+    object_unref(object_map_put(&members->marked, object_ref(object)));
+    key = object_key_encoded(object);
+    return buffer_append(&members->keys, &key, sizeof key);
+}
+
+/* Add the objects that anybody has changed since. The release that wrote one may have expired. */
+static enum err add_edited(struct members *members, const struct release_reference *reference)
+{
+    const struct question_run *run = members->run;
+
+    TRY(query_question_resolve_release(run, &members->finder, reference, &members->start));
+    return past_changes(run->query->log, &(struct past_walk){.after = run->after,
+                                             .who = {.is_asking = true, .skips_routine = true},
+                                             .status = PAST_STATUS_IGNORED,
+                                             .on_change = on_change,
+                                             .on_partial = past_use_known_fields,
+                                             .data = members});
 }
 
 static int compare_keys(const void *left, const void *right)
@@ -141,13 +232,11 @@ bool query_question_compares_releases(const struct question_run *run)
     const struct bytes namespace = run->subject.namespace;
     struct release_reference from, to;
 
+    /* query_question_find_release_range() has refused releases of different names. */
     return run->question->verb == QUERY_DIFF && request->name.size == 0 &&
            release_parse(request->from, namespace, &from) && from.tool != GITOPS_NONE &&
            (request->to.size == 0 ||
-               (release_parse(request->to, namespace, &to) && from.tool == to.tool &&
-                   bytes_are_equal(from.name, to.name) &&
-                   (from.namespace.size == 0 || to.namespace.size == 0 ||
-                       bytes_are_equal(from.namespace, to.namespace))));
+               (release_parse(request->to, namespace, &to) && to.tool != GITOPS_NONE));
 }
 
 enum err query_question_narrow_diff(const struct question_run *run, struct query_diff *diff)
@@ -162,6 +251,9 @@ enum err query_question_narrow_diff(const struct question_run *run, struct query
         return ERR_OK;
     }
     TRY(parse(run, run->question->request.from, &reference));
+    if (run->question->request.to.size == 0) {
+        TRY(add_edited(&members, &reference));
+    }
     reference.revision = run->to;
     err = release_finder_list(&members.finder, &reference, &members, on_compared);
     TRY(err == ERR_CANCELED ? ERR_OK : err);
@@ -179,21 +271,53 @@ struct revisions {
     const struct question_run *run;
     struct tree tree;
     struct doc items;
+    struct doc titles; /* Those of the newer releases, as a set. */
+    uint64_t last;     /* Releases that began later are not listed. */
     uint32_t count_max;
     bool has_more;
 };
+
+/* Whether the release's title selects it, and not a newer or more relevant one. */
+static bool claim_title(struct revisions *list, const struct release *release)
+{
+    struct bytes title;
+
+    if (release->is_repeat) {
+        return false;
+    }
+    title = release_format(release, RELEASE_SHORT, list->tree.arena);
+    if (doc_get(&list->titles, title) != NULL) {
+        return false;
+    }
+    if (list->titles.count < DOC_MEMBERS_MAX) {
+        tree_set_bytes(&list->tree, &list->titles, title, doc_null());
+    }
+    return true;
+}
+
+static void add_revision_to_title(
+    struct tree *tree, const struct release *release, struct doc *item)
+{
+    struct doc description = tree_shallow(tree, GET(item, HistoryItem.release));
+
+    SET_FIELD(tree, &description, Release.title,
+        tree_format(tree, "%.*s:%llu", TEXT_OF(GET_TEXT(&description, Release.title)),
+            (unsigned long long)release->first));
+    SET_FIELD(tree, item, HistoryItem.release, description);
+}
 
 static enum err on_listed(void *data, const struct release *release)
 {
     struct revisions *list = data;
     const struct question_run *run = list->run;
     struct tree *tree = &list->tree;
+    const bool has_own_title = claim_title(list, release);
     struct doc item, who;
 
     if (release->first <= run->after) {
         return ERR_CANCELED;
     }
-    if (release->is_repeat && !run->question->request.all) {
+    if (release->first > list->last || (release->is_repeat && !run->question->request.all)) {
         return ERR_OK;
     }
     if (list->items.count == list->count_max) {
@@ -205,6 +329,9 @@ static enum err on_listed(void *data, const struct release *release)
     }
     TRY(query_history_describe_release(
         run->query, &(struct query_history){0}, release, run->arena, &item));
+    if (!has_own_title) {
+        add_revision_to_title(tree, release, &item);
+    }
     who = tree_shallow(tree, GET(&item, HistoryItem.who));
     (void)doc_object_remove(&who, KEY_BYTES(Author.entry));
     (void)doc_object_remove(&who, KEY_BYTES(Author.time));
@@ -221,8 +348,12 @@ enum err query_question_list_releases(
     const struct question_run *run, uint32_t count_max, struct doc *out_result)
 {
     struct release_finder *finder = &run->query->releases->finder;
-    struct revisions list = {
-        .run = run, .tree.arena = run->arena, .items = doc_array(), .count_max = count_max};
+    struct revisions list = {.run = run,
+        .tree.arena = run->arena,
+        .items = doc_array(),
+        .titles = doc_object(),
+        .last = UINT64_MAX,
+        .count_max = count_max};
     struct release_reference reference = {0};
     const struct release *newest = NULL;
     struct doc answer = doc_object();
@@ -233,12 +364,13 @@ enum err query_question_list_releases(
         return error_set(run->error, ERR_INVALID, "an apply has no revisions: use reckon show");
     }
     TRY(query_question_resolve_release(run, finder, &reference, &newest));
-    if (reference.version.size > 0) {
-        reference.revision = newest->first;
+    if (reference.version.size > 0 || reference.revision != 0) {
+        list.last = newest->first;
     }
-    if (run->to != 0 && (reference.revision == 0 || run->to < reference.revision)) {
-        reference.revision = run->to;
+    if (run->to != 0 && run->to < list.last) {
+        list.last = run->to;
     }
+    reference.revision = 0;
     err = release_finder_list(finder, &reference, &list, on_listed);
     TRY(err == ERR_CANCELED ? ERR_OK : err);
     SET_FIELD(&list.tree, &answer, HistoryResult.items, list.items);

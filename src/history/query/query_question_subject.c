@@ -8,6 +8,8 @@
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
 
+#define NO_RECORD "the retained history has no record of "
+
 static enum err on_change(void *data, const struct past_change *change)
 {
     (void)data;
@@ -76,14 +78,26 @@ static bool has_incidents(const struct schema_kind *kind)
     return strcmp(kind->group, "gateway.networking.k8s.io") == 0;
 }
 
+struct bytes query_question_describe_unrecorded(const struct question_run *run)
+{
+    const struct query_subject *subject = &run->subject;
+    const struct history_request *request = &run->question->request;
+    const struct bytes namespace = subject->kind != NULL ? subject->namespace : bytes_of(NULL, 0);
+
+    return text_format(run->arena, NO_RECORD "%.*s/%.*s%s%.*s",
+        TEXT_OF(subject->kind != NULL ? bytes_of_string(subject->kind->singular) : request->type),
+        TEXT_OF(request->name), namespace.size > 0 ? " -n " : "", TEXT_OF(namespace));
+}
+
 enum err query_question_check_subject(const struct question_run *run, struct doc *answer)
 {
     const struct history_query *history_query = run->query;
     const struct query_subject *subject = &run->subject;
     struct tree tree = {.arena = run->arena};
     struct error absent = {0};
-    const char *type = "namespace";
-    struct bytes name = subject->namespace;
+    const struct bytes namespace = subject->namespace;
+    struct bytes statement =
+        text_format(run->arena, NO_RECORD "namespace/%.*s", TEXT_OF(namespace));
     enum err err;
 
     if (GET_COUNT(answer, HistoryResult.items) > 0) {
@@ -96,20 +110,16 @@ enum err query_question_check_subject(const struct question_run *run, struct doc
                 subject->kind->plural));
         return tree.err;
     }
-    err = name.size == 0 ? ERR_OK : find_namespace(history_query, name);
+    err = namespace.size == 0 ? ERR_OK : find_namespace(history_query, namespace);
     if (err == ERR_OK && subject->scope.key.size > 0 &&
         may_read(history_query, subject->scope.key)) {
-        type = subject->kind->singular;
-        name = subject->name;
+        statement = query_question_describe_unrecorded(run);
         err = find(history_query, subject->scope.key, &subject->scope);
     }
     if (err != ERR_NOT_FOUND) {
         return err;
     }
-    err = query_question_fail_absent(run,
-        text_format(
-            run->arena, "the retained history has no record of %s/%.*s", type, TEXT_OF(name)),
-        &absent);
+    err = query_question_fail_absent(run, statement, &absent);
     TRY(err == ERR_NOT_FOUND ? ERR_OK : err);
     SET_FIELD(
         &tree, answer, HistoryResult.unknown, tree_copy_text(&tree, bytes_of_string(absent.text)));

@@ -600,6 +600,27 @@ enum err release_finder_of_change(
     return ERR_OK;
 }
 
+enum err release_finder_has_marks(struct release_finder *finder, const struct release *release,
+    const struct object *object, bool *out_has_marks)
+{
+    const struct past_change change = {.key = object_key_encoded(object)};
+    struct search search = {.change = &change, .only = release, .work.arena = &finder->scratch};
+    bool has_marks = false;
+
+    if (may_have_marks(object)) {
+        prepare(finder);
+        add_claims(&search, object);
+    }
+    for (const struct claim *claim = search.claims; claim < search.claims + search.count; claim++) {
+        has_marks |= claim->role == RELEASE_MEMBER &&
+                     (claim->owner.namespace.size == 0 ||
+                         bytes_are_equal(claim->owner.namespace, release->namespace));
+    }
+    TRY(search.work.err);
+    *out_has_marks = has_marks;
+    return ERR_OK;
+}
+
 /* -- References -------------------------------------------------------------------------------- */
 
 static bool has_version(const struct release *release, struct bytes wanted)

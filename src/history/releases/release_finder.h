@@ -59,6 +59,11 @@ struct release_membership {
 MUST_USE enum err release_finder_of_change(struct release_finder *finder,
     const struct past_change *change, struct release_membership *out);
 
+/* Find whether the object's labels or annotations make it a member of the releases with this one's
+ * name, whoever wrote it. */
+MUST_USE enum err release_finder_has_marks(struct release_finder *finder,
+    const struct release *release, const struct object *object, bool *out_has_marks);
+
 /* Whether a change that seems to belong to no release may belong to this one, because a purge has
  * erased the object's labels and annotations. The change lies within the release's revisions. */
 bool release_finder_may_have_lost(const struct release *release, const struct past_change *change);

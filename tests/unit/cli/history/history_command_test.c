@@ -92,7 +92,8 @@ TEST(a_chain_leads_to_a_request)
 TEST(a_failed_query_is_reported)
 {
     assert_int_equal(reckon_rig_run(&rig, "why", "cm/nobody", DATA, NULL), EXIT_CODE_FAILED);
-    assert_string_equal(rig.err, "reckon why: the retained history has no record of cm/nobody\n");
+    assert_string_equal(
+        rig.err, "reckon why: the retained history has no record of configmap/nobody -n default\n");
     assert_int_equal(
         reckon_rig_run(&rig, "history", "cm/a", "-o", "xml", DATA, NULL), EXIT_CODE_USAGE);
     assert_int_equal(reckon_rig_run(&rig, "history", "xy/a", DATA, NULL), EXIT_CODE_FAILED);

@@ -103,8 +103,8 @@ TEST_WITH(invalid_queries_are_reported, set_up, tear_down)
         question(QUERY_WHY, "", "", "default"), "why requires an object: TYPE/NAME is missing");
     assert_refused(question(QUERY_WHY, "xy", "a", ""), "unknown resource type \"xy\"");
     assert_refused(question(QUERY_WHY, "cm", "a", ""), "a namespace is required for configmap/a");
-    assert_refused(
-        question(QUERY_WHY, "cm", "b", "default"), "the retained history has no record of cm/b");
+    assert_refused(question(QUERY_WHY, "cm", "b", "default"),
+        "the retained history has no record of configmap/b -n default");
     asked.request.from = bytes_of_string("9");
     assert_refused(asked, "revision 9 does not exist yet");
     asked.request.from = bytes_of_string("soon");

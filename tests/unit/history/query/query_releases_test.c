@@ -137,16 +137,62 @@ RIG_TEST(a_release_is_a_point_in_time)
 {
     deploy();
     assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@1&to=helm/shop@2"), "e a b");
-    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@1&type=cm"), "a b");
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@1&type=cm"), "a b c d");
     assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@2&to=helm/shop@2"), "");
     assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@2"), "");
-    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@1&to=helm/db@1&type=cm"), "a c d");
+    assert_string_equal(ask(QUERY_HISTORY, "from=helm/shop@1&to=helm/db@1&type=cm"), "d c a");
     assert_string_equal(ask(QUERY_HISTORY, "type=cm&to=helm/shop@1"), "b a");
     assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@2&to=helm/shop@1"), err_text(ERR_INVALID));
     assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@9"), err_text(ERR_NOT_FOUND));
     assert_string_equal(ask(QUERY_DIFF, "release=helm/shop@1..2"), err_text(ERR_INVALID));
     (void)release_rig_helm("shop", 3, "pending-upgrade");
     assert_string_equal(ask(QUERY_HISTORY, "to=helm/shop@3"), err_text(ERR_INVALID));
+}
+
+RIG_TEST(a_diff_to_the_present_has_the_edits_of_people)
+{
+    deploy();
+    release_rig_as("ann", "kubectl/v1.34");
+    (void)release_rig_member("shop", "a", "edited");
+    (void)release_rig_delete("configmaps/prod/b");
+    (void)release_rig_put("configmaps/other/e", "data: {v: unmarked}");
+    (void)release_rig_member("db", "foreign", "one");
+    (void)release_rig_put("configmaps/staging/foreign",
+        "metadata: {annotations: {meta.helm.sh/release-name: shop, "
+        "meta.helm.sh/release-namespace: staging}}");
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@2"), "e a b");
+}
+
+RIG_TEST(a_diff_between_unrelated_releases_is_refused)
+{
+    static const char *const states[] = {"pending-install", "deployed"};
+
+    deploy();
+    for (size_t i = 0; i < 2; i++) {
+        (void)release_rig_put("secrets/staging/sh.helm.release.v1.shop.v1",
+            FORMAT("metadata: {labels: {owner: helm, name: shop, version: '1', status: %s}}",
+                states[i]));
+    }
+    assert_string_equal(
+        ask(QUERY_DIFF, "from=helm/shop@1&to=helm/staging/shop@1"), err_text(ERR_INVALID));
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@1&to=helm/db@1"), err_text(ERR_INVALID));
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/prod/shop@1&to=helm/shop@2"), "e a b");
+}
+
+RIG_TEST(a_reinstall_leaves_the_earlier_releases_addressable)
+{
+    deploy();
+    (void)release_rig_helm("shop", 2, "uninstalling");
+    (void)release_rig_helm("shop", 1, NULL);
+    (void)release_rig_helm("shop", 2, NULL);
+    (void)release_rig_helm("shop", 1, "pending-install");
+    (void)release_rig_member("shop", "a", "again");
+    (void)release_rig_helm("shop", 1, "deployed");
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=helm/shop"),
+        "helm/shop@1 helm/shop@uninstall helm/shop@2 helm/shop@1:2");
+    assert_string_equal(ask(QUERY_HISTORY, "releasesOf=helm/shop&to=5"), "helm/shop@1:2");
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@1&to=helm/shop@2"), "e a b");
+    assert_string_equal(ask(QUERY_DIFF, "from=helm/shop@2&to=helm/shop@1"), "a");
 }
 
 RIG_TEST(a_release_names_its_neighbors)
@@ -177,6 +223,18 @@ RIG_TEST(the_description_needs_the_data_of_the_secret)
     flags = 0;
     assert_string_equal(text_at("release.result"), "failed");
     assert_string_equal(text_at("release.description"), "");
+}
+
+RIG_TEST(a_deletion_without_an_author_does_not_make_a_release_anonymous)
+{
+    release_rig_as_manager("helm");
+    (void)release_rig_helm("shop", 1, "pending-install");
+    (void)release_rig_put("configmaps/prod/a",
+        "metadata: {managedFields: [{manager: helm}], " HELM_MARKS("shop") "}");
+    release_rig_as_manager(NULL);
+    (void)release_rig_delete("configmaps/prod/a");
+    assert_string_equal(ask(QUERY_HISTORY, "group=releases"), "helm/shop@1");
+    assert_string_equal(text_at("items.0.who.user"), "helm");
 }
 
 RIG_TEST(history_names_releases_only_on_request)
