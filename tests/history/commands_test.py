@@ -316,7 +316,7 @@ def a_tenant_sees_only_its_part_of_a_release(shell):
     assert "near" in text and "far" in text and "c3dvcmRmaXNo" not in text
     assert far in shell.listed("-A --last 2")
     rows = shell.on_terminal("history -A --last 1", PAGER="cat", NO_COLOR="1")
-    assert "helm/default/shop@1" in rows and "2 created" in rows and record not in rows
+    assert "helm/shop@1 -n default" in rows and "2 created" in rows and record not in rows
     assert "helm/shop@1" in shell.run("history cm/near -o json").stdout
     assert "helm install" not in rows and "script" in rows and "script" in text
     for line in "blame cm/near", "why cm/near", "history cm/near":

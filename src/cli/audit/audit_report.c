@@ -100,8 +100,14 @@ static struct bytes name_of(struct arena *arena, const struct doc *object)
 
 static struct bytes cell_of(struct history_printer *writing, const struct doc *item, field_id path)
 {
-    const struct doc *value = field_get(item, path);
+    const struct doc *value;
 
+    /* On a terminal, CHANGE has the fields, as in `reckon history`. */
+    if (path == FIELD(Change.change) && object_name_is_used(stdout) &&
+        TEXT_IS(item, Change.change, "changed") && GET_COUNT(item, Change.fields) > 0) {
+        path = FIELD(Change.fields);
+    }
+    value = field_get(item, path);
     if (path == FIELD(Change.who.user) && !is_csv(writing)) {
         struct bytes user = GET_TEXT(item, Change.who.user);
 
@@ -258,7 +264,7 @@ static void write_changes(struct history_printer *writing, const struct doc *ans
         {"ADDRESS", FIELD(Change.who.address), true},
         {is_terminal ? "CLIENT" : "WITH", FIELD(Change.who.with), false},
         {"OBJECT", FIELD(Change.object), false}, {"CHANGE", FIELD(Change.change), false},
-        {"FIELDS", FIELD(Change.fields), false}, {"REASON", FIELD(Change.who.reason), true},
+        {"FIELDS", FIELD(Change.fields), is_terminal}, {"REASON", FIELD(Change.who.reason), true},
         {"SESSION NAME", FIELD(Change.who.sessionName), true},
         {"CANDIDATES", FIELD(Change.who.candidates), true}, {0}};
 

@@ -127,6 +127,9 @@ struct bytes history_command_since(const char *period, struct arena *arena);
 /* Format an object name such as "configmap/settings". -A or a terminal adds the namespace. */
 struct bytes history_command_name(struct history_printer *writing, const struct doc *object);
 
+/* The title of a release, such as "helm/prod/shop@3". On a terminal it is "helm/shop@3 -n prod". */
+struct bytes history_command_title(struct arena *arena, struct bytes title);
+
 /* The client of a change that belongs to a release, unless it is that release's tool or unknown. */
 struct bytes history_command_other_client(const struct doc *who, struct bytes title);
 

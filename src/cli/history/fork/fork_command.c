@@ -16,6 +16,7 @@
 #include "cli/data_log.h"
 #include "cli/history/fork/console_fork.h"
 #include "cli/history/fork/fork_world.h"
+#include "cli/history/history_command.h"
 #include "cli/history/kubectl/kubectl_call.h"
 #include "cli/history/queries/coverage_notes.h"
 #include "cli/output/shown_print.h"
@@ -141,17 +142,20 @@ static enum err read_header(struct env *env, const char *dir, struct received *r
 static enum err make_path(const struct arguments *arguments, const struct kubectl_call *call,
     struct arena *arena, const char **out_path, struct error *error)
 {
-    struct history_request request = {
-        .at = bytes_of_string(arguments->at != NULL ? arguments->at : "-0s"),
-        .secrets = arguments->with_secrets};
+    const char *at = arguments->at != NULL ? arguments->at : "-0s";
+    struct history_request request = {.secrets = arguments->with_secrets};
+    struct arguments original = *arguments;
     struct kubectl_cluster cluster = {0};
     struct when when;
 
-    if (arguments->at != NULL && when_parse(bytes_of_string(arguments->at), 0, &when) != ERR_OK) {
+    original.data = NULL; /* It is the directory of the fork. */
+    TRY(history_command_resolve_release(&original, &at, arena, error));
+    request.at = bytes_of_string(at);
+    if (when_parse(request.at, 0, &when) != ERR_OK) {
         return error_set(error, ERR_INVALID,
-            "--at %.100s: expected a revision, a timestamp such as 2026-01-02T03:04:05Z, or a "
-            "relative time such as -15m",
-            arguments->at);
+            "--at %.100s: expected a revision, a timestamp such as 2026-01-02T03:04:05Z, a "
+            "relative time such as -15m, or a release such as helm/shop@3",
+            at);
     }
     TRY(kubectl_call_cluster(call, arena, &cluster, error));
     cluster.name.size = cluster.name.size < FORK_CLUSTER_MAX ? cluster.name.size : FORK_CLUSTER_MAX;

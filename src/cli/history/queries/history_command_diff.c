@@ -6,6 +6,7 @@
 #include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
 #include "history/releases/release.h"
+#include "history/releases/release_summary.h"
 #include "schema/history/history_field.h"
 
 enum { FIELDS_MAX = 8 };
@@ -144,11 +145,61 @@ static void write_item(struct history_printer *writing, const struct doc *item)
     }
 }
 
+/* The Deployment controller counts each rollout in an annotation. */
+static struct doc omit_rollout_number(struct tree *tree, const struct doc *item)
+{
+    struct doc result = tree_shallow(tree, item), fields = doc_array();
+
+    FOR_EACH (field, GET_LIST(item, DiffItem.fields)) {
+        if (!text_is(GET_TEXT(field, FieldChange.path),
+                "metadata.annotations[deployment.kubernetes.io/revision]")) {
+            tree_append(tree, &fields, *field);
+        }
+    }
+    if (fields.count > 0) {
+        SET_FIELD(tree, &result, DiffItem.fields, fields);
+    }
+    return result;
+}
+
+/* On a terminal, a diff of releases only counts the objects in which nothing else changed than
+ * version labels and checksums. */
+static struct doc fold_items(struct history_printer *writing, const struct doc *items)
+{
+    const struct arguments *arguments = writing->arguments;
+    struct tree *tree = &writing->tree;
+    struct doc shown = doc_array();
+    uint32_t count;
+
+    if (terminal_style_of(stdout).columns == 0 || arguments->everything ||
+        arguments->operands[1] != NULL ||
+        !release_is_reference(bytes_of_string(arguments->operands[0]))) {
+        return items != NULL ? *items : shown;
+    }
+    FOR_EACH (item, items) {
+        const struct doc one = omit_rollout_number(tree, item);
+
+        if (!release_summary_is_version_only(&one)) {
+            tree_append(tree, &shown, one);
+        }
+    }
+    count = tree_count(items) - shown.count;
+    if (count > 0) {
+        tree_set_bytes(tree, &writing->footer,
+            text_format(tree->arena,
+                "Not shown: %u object%s with only version labels or checksums. Add --all to see "
+                "them.",
+                count, count == 1 ? "" : "s"),
+            doc_null());
+    }
+    return shown;
+}
+
 /* Print a table, and then the complete diffs of the objects that do not fit in their rows. On a
  * terminal, the totals replace a large table. */
 static void write_diff(struct history_printer *writing, const struct doc *answer)
 {
-    const struct doc *items = GET(answer, DiffResult.items);
+    const struct doc shown = fold_items(writing, GET(answer, DiffResult.items)), *items = &shown;
     const struct change_print print = {
         .has_namespaces = writing->arguments->all_namespaces, .has_authors = true};
     bool has_stat =

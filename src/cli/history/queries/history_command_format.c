@@ -9,6 +9,7 @@
 #include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
 #include "cli/log_text.h"
+#include "cli/output/object_name.h"
 #include "history/releases/gitops_tracking.h"
 #include "history/replay/authors/impersonation.h"
 #include "schema/history/history_field.h"
@@ -57,6 +58,17 @@ struct bytes history_command_name(struct history_printer *writing, const struct 
     return change_print_name(object, writing->arguments->all_namespaces, writing->tree.arena);
 }
 
+struct bytes history_command_title(struct arena *arena, struct bytes title)
+{
+    struct bytes rest = title, tool, namespace;
+
+    if (!object_name_is_used(stdout) || !text_next(&rest, '/', &tool) || !text_is(tool, "helm") ||
+        !text_contains(rest, "/") || !text_next(&rest, '/', &namespace)) {
+        return title;
+    }
+    return object_name_format(arena, tool, namespace, rest);
+}
+
 struct bytes history_command_other_client(const struct doc *who, struct bytes title)
 {
     const struct bytes client = GET_TEXT(who, Author.with),
@@ -74,13 +86,14 @@ struct bytes history_command_client(struct history_printer *writing, const struc
 {
     const struct bytes title = GET_TEXT(who, Author.release.title);
     const struct bytes other = history_command_other_client(who, title);
+    const struct bytes shown = history_command_title(writing->tree.arena, title);
 
     if (!writing->names_releases || title.size == 0 || text_begins(title, "apply:")) {
         return GET_TEXT(who, Author.with);
     }
     return other.size > 0
-               ? text_format(writing->tree.arena, "%.*s (%.*s)", TEXT_OF(other), TEXT_OF(title))
-               : title;
+               ? text_format(writing->tree.arena, "%.*s (%.*s)", TEXT_OF(other), TEXT_OF(shown))
+               : shown;
 }
 
 static bool is_narrow(const struct history_printer *writing)

@@ -3,6 +3,7 @@
  * Says what the answer to a query leaves out, and how to get it. Defaults that hold for every
  * answer are named only on a terminal, or if the answer is empty.
  */
+#include "base/auto.h"
 #include "base/text.h"
 #include "cli/history/history_command.h"
 #include "cli/history/queries/coverage_notes.h"
@@ -11,6 +12,8 @@
 #include "schema/history/history_field.h"
 
 #define NOTE(...) word_wrap_format(stderr, __VA_ARGS__)
+
+enum { ARENA_MAX = 1 << 20 };
 
 int64_t history_command_count_unlisted(const struct doc *answer)
 {
@@ -125,8 +128,11 @@ static void note_history(const struct query_question *question, const struct doc
     }
     FOR_EACH (item, items) {
         if (HAS(item, HistoryItem.release)) {
-            NOTE("Each release is one row: reckon show %.*s prints its objects.",
-                TEXT_OF(GET_TEXT(item, HistoryItem.release.title)));
+            AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+            const struct bytes title =
+                history_command_title(&arena, GET_TEXT(item, HistoryItem.release.title));
+
+            NOTE("Each release is one row: reckon show %.*s prints its objects.", TEXT_OF(title));
             break;
         }
     }

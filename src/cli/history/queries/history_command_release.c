@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "cli/history/change_print.h"
 #include "cli/history/history_command.h"
+#include "cli/output/object_name.h"
 #include "cli/output/word_wrap.h"
 #include "schema/history/history_field.h"
 
@@ -49,22 +50,33 @@ static struct bytes chart_of(struct arena *arena, const struct doc *release)
                : bytes_of(NULL, 0);
 }
 
-/* Helm's description, unless it is one that says no more than the result (helm
- * pkg/action/install.go and upgrade.go). */
-static struct bytes remark_of(const struct doc *release)
-{
-    const struct bytes text = GET_TEXT(release, Release.description);
-
-    return text_is(text, "Install complete") || text_is(text, "Upgrade complete")
-               ? bytes_of(NULL, 0)
-               : text;
-}
-
 static struct bytes extend(
     struct arena *arena, struct bytes text, const char *separator, struct bytes more)
 {
     return more.size > 0 ? text_format(arena, "%.*s%s%.*s", TEXT_OF(text), separator, TEXT_OF(more))
                          : text;
+}
+
+/* Helm's description in one line. That of a failure has a line for each error. */
+static struct bytes description_of(struct arena *arena, const struct doc *release)
+{
+    struct bytes rest = GET_TEXT(release, Release.description), text = bytes_of_string(""), line;
+
+    while (text_next(&rest, '\n', &line)) {
+        text = extend(arena, text, text.size > 0 ? "; " : "", text_trim(line));
+    }
+    return text;
+}
+
+/* Helm's description, unless it is one that says no more than the result (helm
+ * pkg/action/install.go and upgrade.go). */
+static struct bytes remark_of(struct arena *arena, const struct doc *release)
+{
+    const struct bytes text = description_of(arena, release);
+
+    return text_is(text, "Install complete") || text_is(text, "Upgrade complete")
+               ? bytes_of(NULL, 0)
+               : text;
 }
 
 /* Add who started the release, its reason and Helm's description to `text`. */
@@ -78,7 +90,7 @@ static struct bytes explain(struct arena *arena, struct bytes text, const struct
     if (reason.size > 0) {
         text = text_format(arena, "%.*s, \"%.*s\"", TEXT_OF(text), TEXT_OF(reason));
     }
-    return extend(arena, text, "; Helm: ", remark_of(release));
+    return extend(arena, text, "; Helm: ", remark_of(arena, release));
 }
 
 static void add_author(struct history_printer *writing, const struct doc *item)
@@ -116,7 +128,7 @@ void history_command_write_revisions(struct history_printer *writing, const stru
         const struct doc *release = GET(item, HistoryItem.release);
         const struct bytes chart = chart_of(arena, release), time = history_command_time(item);
 
-        text_table_add(table, GET_TEXT(release, Release.title));
+        text_table_add(table, history_command_title(arena, GET_TEXT(release, Release.title)));
         text_table_add(table, time.size > 0 ? time : bytes_of_string("unknown"));
         add_author(writing, item);
         text_table_add(table, result_of(release));
@@ -140,7 +152,7 @@ void history_command_add_release(struct history_printer *writing, const struct d
     struct arena *arena = writing->tree.arena;
 
     add_author(writing, item);
-    text_table_add(&writing->table, GET_TEXT(release, Release.title));
+    text_table_add(&writing->table, history_command_title(arena, GET_TEXT(release, Release.title)));
     if (!text_is(result_of(release), "succeeded")) {
         text = extend(arena, result_of(release), ": ", text);
     }
@@ -159,19 +171,49 @@ static void print_line(const char *label, struct bytes text)
     }
 }
 
-static void print_header(struct arena *arena, const struct doc *release, const struct doc *who)
+/* Without audit events, a mirror knows only a field manager, and none for a deletion. */
+static struct bytes author_of(
+    struct arena *arena, const struct doc *release, const struct doc *items)
 {
+    if (HAS(release, Release.user)) {
+        return GET_TEXT(release, Release.user);
+    }
+    FOR_EACH (item, items) {
+        if (TEXT_IS(item, HistoryItem.who.authorSource, "fieldManager")) {
+            return text_format(
+                arena, "%.*s (field manager)", TEXT_OF(GET_TEXT(item, HistoryItem.who.user)));
+        }
+    }
+    return bytes_of_string("unknown");
+}
+
+/* On a terminal, the title with the revision that makes it unique. */
+static struct bytes id_of(struct arena *arena, const struct doc *release)
+{
+    if (!object_name_is_used(stdout) || TEXT_IS(release, Release.tool, "apply")) {
+        return GET_TEXT(release, Release.id);
+    }
+    return TEXT_IS(release, Release.tool, "helm")
+               ? history_command_title(arena, GET_TEXT(release, Release.id))
+               : text_format(arena, "%.*s:%lld", TEXT_OF(GET_TEXT(release, Release.title)),
+                     (long long)GET_INT(release, Release.start.revision));
+}
+
+static void print_header(struct arena *arena, const struct doc *answer)
+{
+    const struct doc *release = GET(answer, HistoryResult.release);
+    const struct doc *who = GET(GET_FIRST(answer, HistoryResult.items), HistoryItem.who);
     const struct doc *start = GET(release, Release.start), *end = GET(release, Release.end);
     const struct bytes user = GET_TEXT(release, Release.user);
     const struct bytes started = describe_start(arena, release, user);
     const bool has_commit = TEXT_IS(release, Release.action, "sync");
 
-    print_line("release ", GET_TEXT(release, Release.id));
+    print_line("release ", id_of(arena, release));
     print_line("Action:   ",
         text_format(arena, "%.*s, %.*s%s", TEXT_OF(action_of(arena, release)),
             TEXT_OF(GET_TEXT(release, Release.result)),
             GET_BOOL(release, Release.repeat) ? ", of what was already deployed" : ""));
-    print_line("Author:   ", user.size > 0 ? user : bytes_of_string("unknown"));
+    print_line("Author:   ", author_of(arena, release, GET(answer, HistoryResult.items)));
     print_line("Client:   ", history_command_other_client(who, GET_TEXT(release, Release.title)));
     print_line("Started:  ", started.size == 0 && GET_BOOL(release, Release.automated)
                                  ? bytes_of_string("automatically")
@@ -184,7 +226,7 @@ static void print_header(struct arena *arena, const struct doc *release, const s
             release, HAS(release, Release.link) ? FIELD(Release.link) : FIELD(Release.repository)));
     print_line("Chart:    ", extend(arena, chart_of(arena, release), ", app version ",
                                  GET_TEXT(release, Release.appVersion)));
-    print_line("Helm:     ", GET_TEXT(release, Release.description));
+    print_line("Helm:     ", description_of(arena, release));
     print_line("Previous: ", GET_TEXT(release, Release.previous));
     print_line("Reason:   ", GET_TEXT(who, Author.reason));
 }
@@ -259,8 +301,7 @@ void history_command_write_release(struct history_printer *writing, const struct
     const struct doc *release = GET(answer, HistoryResult.release),
                      *items = GET(answer, HistoryResult.items);
 
-    print_header(
-        writing->tree.arena, release, GET(GET_FIRST(answer, HistoryResult.items), HistoryItem.who));
+    print_header(writing->tree.arena, answer);
     print_summary(writing, GET(release, Release.summary));
     print_changes(&writing->tree, items, false);
     print_changes(&writing->tree, items, true);
