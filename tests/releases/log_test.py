@@ -10,6 +10,7 @@ The oracles are `helm history` and `helm get manifest`.
 import datetime
 import itertools
 import json
+import shlex
 import sys
 
 import yaml
@@ -108,6 +109,41 @@ def a_diff_equals_that_of_the_manifests(cluster):
                       if one["path"] == "data.mode"], [modes] if modes[0] != modes[1] else [])
 
 
+def on_terminal(cluster, words):
+    return cluster.run("PAGER= NO_COLOR=1 script -qec %s /dev/null </dev/null"
+                       % shlex.quote("stty cols 200; reckon " + words))[1]
+
+
+def a_terminal_has_one_spelling(cluster):
+    for words, wanted, unwanted in (
+            ("history -A", "helm/shop@2 -n prod", "helm/prod/"),
+            ("show helm/prod/shop@2", "release helm/shop@2:", "helm/prod/"),
+            ("history cm/nosuch -n prod", "configmap/nosuch -n prod", "cm/"),
+            ("why cm/nosuch -n prod", "configmap/nosuch -n prod", "cm/"),
+            ("audit changes -n prod", "data.mode first → second", "FIELDS"),
+            ("diff helm/prod/shop@1..helm/shop@2", "3 objects with only version", "configmap/old")):
+        text = on_terminal(cluster, words)
+        expect(wanted in text and unwanted not in text, text)
+
+
+def a_fork_takes_a_release(cluster):
+    end = ask(cluster, "show helm/prod/shop@2")["release"]["end"]["revision"]
+    text = cluster.check("reckon fork --at helm/prod/shop@2 --data fork")
+    expect("reckon diff %d.." % end in text, text)
+
+
+def showing_secrets_hides_nothing(cluster):
+    for version in "5.0.0", "5.1.0":
+        secret = {"apiVersion": "v1", "kind": "Secret", "stringData": {"v": version},
+                  "metadata": {"name": "far", "namespace": "default"}}
+        cluster.check(upgrade_command(cluster, version, [secret, config_map("api", mode=version)]))
+    first = ask(cluster, "history helm/prod/shop")["items"][1]["release"]["id"]
+    for operand, names in ("", ["api", "far"]), ("configmap/api", ["api"]):
+        answer = ask(cluster, "diff %s..helm/shop %s --show-secrets" % (first, operand))
+        expect_equal([one["object"]["name"] for one in answer["items"]], names)
+        expect(answer["coverage"]["complete"], answer["coverage"])
+
+
 def a_namespace_counts_the_cluster_role(cluster):
     row, = (one["release"] for one in query(cluster.client, group="releases", namespace="prod")
             if one.get("release", {}).get("version") == "2")
@@ -162,6 +198,8 @@ def a_timeout_does_not_move_the_row(cluster):
     expect_equal((reaction["object"]["name"], row["release"]["result"]), ("reaction", "failed"))
     times = [datetime.datetime.fromisoformat(one["who"]["time"]) for one in (row, reaction)]
     expect(times == sorted(times), times)
+    table = cluster.check("reckon history helm/prod/shop")
+    expect("\\u000a" not in table, table)
 
 
 def the_page_reads_like_a_commit(view):
@@ -184,6 +222,8 @@ def the_page_reads_like_a_commit(view):
     expect_equal(texts(view, ".routine > summary"),
                  ["3 objects with only version labels or checksums"])
     expect_equal(len(texts(view, ".release details[open]")), 2)
+    expect_equal(texts(view, ".release details[open] dt")[::2],
+                 ["data.mode", "rules 1 item changed"])
     view.click(".release .facts button", "clusterrole")
     view.wait("return document.activeElement.matches('summary') "
               "&& document.activeElement.textContent.includes('clusterrole')")
@@ -196,6 +236,13 @@ def the_page_reads_like_a_commit(view):
         const box = one?.getBoundingClientRect();
         return box && one.contains(document.elementFromPoint(box.x + 5, box.bottom - 5))""")
     view.press("Escape")
+    visit(view, "release", id="helm/prod/shop@5")
+    view.click(".release button", "Revert")
+    expect_equal(texts(view, "dialog .routine > summary"),
+                 ["4 objects with only version labels or checksums"])
+    view.press("Escape")
+    visit(view, "changes", namespace="prod", **{"from": "helm/shop@2"})
+    view.wait_for("after helm/shop@2")
     visit(view, "health")
     view.wait_for("History since")
     check_complaints(view)
@@ -207,6 +254,8 @@ def main():
         deploy(cluster)
         the_list_equals_helms(cluster)
         a_diff_equals_that_of_the_manifests(cluster)
+        a_terminal_has_one_spelling(cluster)
+        a_fork_takes_a_release(cluster)
         a_namespace_counts_the_cluster_role(cluster)
         users_read_only_what_they_may(cluster)
         if browser.missing():
@@ -218,6 +267,7 @@ def main():
         a_mirror_without_secrets_has_the_labels(cluster)
         a_rollback_takes_a_release(cluster)
         a_timeout_does_not_move_the_row(cluster)
+        showing_secrets_hides_nothing(cluster)
 
 
 if __name__ == "__main__":

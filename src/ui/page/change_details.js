@@ -3,7 +3,7 @@
 
 import { ask, record } from "./api.js";
 import { openBack } from "./rollback_dialog.js";
-import { summarizeGroup } from "./change_groups.js";
+import { authorOf, summarizeGroup } from "./change_groups.js";
 import { h } from "./dom.js";
 import { fieldTable } from "./field_diff.js";
 import { actor, actorCell, authorSource, briefSentence, count, factTable, fullTime, nameOf, objectCell, releaseLink, time } from "./format.js";
@@ -135,7 +135,7 @@ export function groupDetails(changes, close) {
 
   return [
     panelHeader(count(changes.length, "change"), close),
-    facts({ ...who, time: who.release ? first.time : who.time, revision: span("revision"), entry: span("entry"), pruned: undefined, redacted: undefined }, readRoute().namespace),
+    facts({ ...authorOf(changes), time: who.release ? first.time : who.time, revision: span("revision"), entry: span("entry"), pruned: undefined, redacted: undefined }, readRoute().namespace),
     sessionLink(who),
     h("h3", {}, summarizeGroup(changes)),
     drawMembers(changes, () => changes.length <= UNFOLDED_MAX),

@@ -4,9 +4,17 @@
 import { count } from "./format.js";
 
 // kubectl sends a request for each object, all with one session ID. The client chooses that ID, so
-// the key includes the user: nobody can hide a change in the row of somebody else.
+// the key includes the user: nobody can hide a change in the row of somebody else. The server has
+// checked the author of a release's changes, whose names may differ on a mirror.
 export const commandOf = ({ who: { user, impersonator, session, entry, reason, release } }) =>
-  JSON.stringify([user, impersonator, reason, release?.id ?? session ?? entry]);
+  release?.id ?? JSON.stringify([user, impersonator, reason, session ?? entry]);
+
+// The author of a command. A mirror knows none for a deletion, and anybody may request a sync.
+export function authorOf(changes) {
+  const known = changes.filter(({ who }) => who.authorSource !== "none");
+
+  return (known.find(({ who }) => who.release?.role !== "bookkeeping") ?? known[0] ?? changes[0]).who;
+}
 
 // The release of Helm, Argo CD or Flux that a change belongs to, if any.
 export const toolReleaseOf = ({ who: { release } }) => (release?.id.startsWith("apply:") ? undefined : release);

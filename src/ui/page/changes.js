@@ -7,10 +7,10 @@ import { h, put } from "./dom.js";
 import { List, columns } from "./virtual_list.js";
 import { Past } from "./change_pager.js";
 import { details, groupDetails } from "./change_details.js";
-import { commandOf, groupRows, namespacesOf, summarizeGroup, toolReleaseOf } from "./change_groups.js";
+import { authorOf, commandOf, groupRows, namespacesOf, summarizeGroup, toolReleaseOf } from "./change_groups.js";
 import { automaticBox, drawOmissions } from "./omissions.js";
 import { empty, failed } from "./placeholders.js";
-import { actor, actorCell, briefSentence, chartOf, clientName, count, intent, nameOf, objectCell, sentence, time } from "./format.js";
+import { actor, actorCell, briefSentence, chartOf, clientName, count, intent, nameOf, objectCell, remarkOf, sentence, time } from "./format.js";
 import { address, change, read, remember } from "./router.js";
 import { TIME_EXAMPLES, describeWhen, pinWhen } from "./time_input.js";
 
@@ -51,10 +51,15 @@ function drawReleaseSummary({ id }, timeCell) {
     summaries.set(id, ask(record("history", { release: id, namespace: read().namespace, limit: 1 })));
   }
   summaries.get(id).then(({ release }) => {
-    const { result, summary, start, description } = release;
+    const { result, summary, start } = release;
+    const remark = remarkOf(release);
+    // These two come first, where a long list of fields cannot push them out.
+    const chart = summary.chart && `chart ${summary.chart}`;
+    const rest = chart ? `, ${summary.text}`.replace(`, ${chart}`, "") : summary.text;
 
-    put(place, result !== "succeeded" && h("b", { class: "removed" }, `${result}: `), summary.text,
-      !summary.chart && release.chart && `, chart ${chartOf(release)}`, description && h("q", { class: "quiet" }, description));
+    put(place, result !== "succeeded" && h("b", { class: "removed" }, `${result}: `), remark && [h("q", {}, remark), " "],
+      chart, rest, !chart && release.chart && `, chart ${chartOf(release)}`);
+    place.title = place.textContent;
     if (start.time) {
       put(timeCell, time(start.time));
     }
@@ -91,7 +96,7 @@ function drawChange(item, isMember) {
 }
 
 function draw({ changes, isGroup, isOpen, isMember = false }) {
-  const [{ who }] = changes;
+  const who = authorOf(changes);
   const place = who.release ? changes.at(-1).who : who;
   const timeCell = h("span", { class: "time" }, time(place.time));
 

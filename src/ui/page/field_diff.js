@@ -2,7 +2,7 @@
 // Draws the server's model of a change: each field with its hunks, or its old and new value.
 
 import { h } from "./dom.js";
-import { actorCell, time, value } from "./format.js";
+import { actorCell, count, time, value } from "./format.js";
 import { inPages } from "./omissions.js";
 
 const FIELDS_PAGE = 100;
@@ -89,4 +89,17 @@ function drawField(field) {
   ];
 }
 
-export const fieldTable = (fields) => h("dl", { class: "fields" }, inPages(fields, FIELDS_PAGE, "field", drawField));
+// Images come first. Labels and annotations come last, because charts change some in every release.
+function rankOf({ path }) {
+  if (/(^|\.)metadata\.(labels|annotations)\b/.test(path)) {
+    return 2;
+  }
+  return path.endsWith(".image") ? 0 : 1;
+}
+
+export const fieldTable = (fields) =>
+  h("dl", { class: "fields" }, inPages([...fields].sort((a, b) => rankOf(a) - rankOf(b)), FIELDS_PAGE, "field", drawField));
+
+// One line for the `number` objects whose diffs are `content`.
+export const foldRoutine = (number, content) => number > 0 && h("details", { class: "member-diff routine" },
+  h("summary", {}, `${count(number, "object")} with only version labels or checksums`), content);

@@ -45,9 +45,8 @@ export const fullTime = (text) => `${localTime(new Date(text))} ${utcOffset(new 
 // Shows the time of day, with the date unless it is today. The tooltip has the exact timestamp.
 export function time(text, now = new Date()) {
   const date = new Date(text);
-  const shown = date.toDateString() === now.toDateString() ? clock(date)
-    : date.getFullYear() === now.getFullYear() ? `${day(date)} ${clock(date).slice(0, 5)}`
-      : `${day(date)} ${date.getFullYear()}`;
+  const detail = date.getFullYear() === now.getFullYear() ? clock(date).slice(0, 5) : date.getFullYear();
+  const shown = date.toDateString() === now.toDateString() ? clock(date) : `${day(date)} ${detail}`;
 
   return h("time", { datetime: text, title: text }, shown);
 }
@@ -87,6 +86,9 @@ export const clientName = (name) => (/^argocd-(application-controller|controller
 
 // Such as "shop 1.4.0"; undefined if the release's chart is unknown.
 export const chartOf = ({ chart, chartVersion = "" }) => chart && `${chart} ${chartVersion}`;
+
+// Helm's description, unless it says no more than the result (helm pkg/action/install.go and upgrade.go).
+export const remarkOf = ({ description }) => (/^(Install|Upgrade) complete$/.test(description) ? undefined : description);
 
 // A link to the page of a release, which may be undefined. Roles count in the given namespace.
 export const releaseLink = (release, namespace) => release && h("a", { href: address("release", { id: release.id, namespace }) }, release.title);
@@ -174,7 +176,7 @@ function fieldInLine(field) {
 
   return [h("span", { class: "path" }, field.path), " ",
     before, before && after ? " → " : "", after,
-    !before ? " added" : !after ? " removed" : ""];
+    !before && " added", before && !after && " removed"];
 }
 
 // Why a change was made. It comes first in a row, where a long list of fields cannot push it out.

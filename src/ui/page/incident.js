@@ -46,7 +46,7 @@ function drawUndo({ object, who, undo: { command, request, then, note } }, signa
   }, "Roll back…");
   const read = () => fill(plan, ask("/record/rollback", { body: { ...request, dryRun: true, sequence: true }, signal }), (answer) => {
     button.hidden = answer.changes.length === 0 || answer.mirror === true;
-    return drawPlan(answer);
+    return drawPlan(request, answer);
   }, read);
 
   if (request) {
@@ -65,7 +65,15 @@ function drawNoUndo({ object: { type, name, namespace }, who, noUndo }) {
 function drawRanking(cause, candidates, open) {
   const ranked = cause ? [cause, ...candidates] : candidates;
   const max = Math.max(100, ranked[0].score ?? 0);
-  const verdict = (item) => (item === cause ? "blamed" : item.equallyLikely ? "equally likely" : cause ? "less likely" : "unlikely");
+  const verdict = (item) => {
+    if (item === cause) {
+      return "blamed";
+    }
+    if (item.equallyLikely) {
+      return "equally likely";
+    }
+    return cause ? "less likely" : "unlikely";
+  };
 
   return [h("h3", {}, "Ranked candidates"), h("div", { class: "items ranking" }, ranked.map((item, at) =>
     h("button", { type: "button", onclick: () => open({ changes: [item] }) },

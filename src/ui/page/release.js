@@ -3,9 +3,11 @@
 
 import { ask, record, serverNow } from "./api.js";
 import { drawMembers, revealMember } from "./change_details.js";
+import { authorOf } from "./change_groups.js";
 import { setPageName } from "./cluster_name.js";
 import { h, put } from "./dom.js";
-import { accountInFull, capitalize, chartOf, clientName, count, duration, factTable, fullTime, objectCell, time, timestamp } from "./format.js";
+import { foldRoutine } from "./field_diff.js";
+import { accountInFull, capitalize, chartOf, clientName, count, duration, factTable, fullTime, objectCell, remarkOf, time, timestamp } from "./format.js";
 import { symptomOf } from "./incident.js";
 import { drawOmissions, inPages, omissionsOf } from "./omissions.js";
 import { fill } from "./placeholders.js";
@@ -17,19 +19,33 @@ const LINES_SHOWN = 5; // Of each list in the summary.
 const WHOLE_OBJECTS_OPEN = 5; // If more were created or deleted, they start folded.
 const INCIDENT_WINDOW_MS = 24 * 3600 * 1000;
 const LISTS = { images: "Images", settings: "Settings", created: "Created", deleted: "Deleted", metadata: "Metadata" };
-const COUNTED = { versionLabels: "version label", checksums: "checksum" };
+
+// The entries of a list in the summary, with one line for all objects that have the same text.
+function mergeLines(entries) {
+  const lines = new Map();
+
+  entries.forEach(({ object, text }, at) => {
+    const objects = lines.get(text)?.objects ?? new Map();
+
+    lines.set(text ?? at, { text, objects: objects.set(JSON.stringify(object), object) });
+  });
+  return [...lines.values()];
+}
 
 function drawSummary(summary, page) {
-  const { counts } = summary;
-  const counted = Object.entries(COUNTED).filter(([key]) => counts[key] > 0).map(([key, noun]) => count(counts[key], noun));
-  const drawLine = ({ object, text }) => h("p", {},
-    h("button", { type: "button", class: "link", onclick: () => revealMember(page, object) }, objectCell(object)), " ", text);
+  const { chart, counts } = summary;
+  const lists = Object.entries(LISTS).filter(([key]) => counts[key] > 0);
+  const counted = [counts.versionLabels > 0 && (chart ? `chart ${chart}` : count(counts.versionLabels, "version label")),
+    counts.checksums > 0 && count(counts.checksums, "checksum")].filter(Boolean);
+  const drawLink = (object, at) => [at > 0 && ", ",
+    h("button", { type: "button", class: "link", onclick: () => revealMember(page, object) }, objectCell(object))];
+  const drawLine = ({ objects, text }) => h("p", {}, text && `${text} in `, [...objects.values()].map(drawLink));
 
   return factTable([
-    ...Object.entries(LISTS).filter(([key]) => counts[key] > 0).map(([key, label]) => [label, [
-      inPages(summary[key], LINES_SHOWN, "line", drawLine),
+    ...lists.map(([key, label]) => [label, [
+      inPages(mergeLines(summary[key]), LINES_SHOWN, "line", drawLine),
       counts[key] > summary[key].length && h("p", { class: "quiet" }, `${counts[key] - summary[key].length} more are only in the diffs below.`)]]),
-    ["Also", counted.join(", ") || undefined],
+    [lists.length > 0 ? "Also" : "Only", counted.join(", ") || undefined],
   ]);
 }
 
@@ -45,7 +61,8 @@ function drawFacts(release, who) {
     ["Replaces", tool === "helm" ? undefined : previous], ["Repository", repository],
     ["Started by", accountInFull(initiator) ?? (automated && "Automatically")],
     ["Requested by", requester === (initiator ?? user) ? undefined : accountInFull(requester)],
-    ["Written by", user === initiator ? undefined : accountInFull(user)], ["Client", clientName(who?.with)],
+    ["Written by", user === initiator ? undefined : accountInFull(user)],
+    ["Field manager", !user && who?.authorSource === "fieldManager" ? who.user : undefined], ["Client", clientName(who?.with)],
     ["When", start?.time && [fullTime(start.time), took > 0 && `, for ${duration(took)}`]], ["Reason", who?.reason],
   ]);
 }
@@ -72,8 +89,7 @@ function drawChanges(items) {
   return [
     h("h3", {}, capitalize(count(members.length, "change"))),
     drawMembers(others, (item) => isFew || rankOf(item) !== 2),
-    routine.length > 0 && h("details", { class: "member-diff routine" },
-      h("summary", {}, `${count(routine.length, "object")} with only version labels or checksums`), drawMembers(routine, () => false)),
+    foldRoutine(routine.length, drawMembers(routine, () => false)),
     hooks.length > 0 && [h("h3", {}, "Hooks"), drawMembers(hooks, () => false)],
   ];
 }
@@ -117,21 +133,22 @@ function later(place, what, promise) {
 
 function draw(answer, page, wantedNamespace, signal) {
   const { release, items, more } = answer;
-  const { id, title, tool, action, result, description } = release;
+  const { id, title, tool, action, result } = release;
+  const description = remarkOf(release);
   const namespace = wantedNamespace ?? (tool === "helm" ? release.namespace : undefined);
   const revert = () => openBack(`Revert ${title}`, { release: id, namespace: namespace ?? release.namespace });
   const neighbors = () => ask(record("history", { release: id, namespace, neighbors: "true", limit: 1 }), { signal });
 
   setPageName(title);
   return [
-    h("header", {}, h("h2", {}, title),
+    h("header", {}, h("h2", {}, title, tool === "helm" && h("span", { class: "quiet" }, ` ${release.namespace}`)),
       h("span", { class: result === "succeeded" ? "added" : "removed" }, `${tool === "apply" ? "reckon" : tool} ${action}, ${result}`),
       h("button", { type: "button", onclick: revert }, "Revert…")),
     tool !== "apply" && later(h("nav", { class: "links", "aria-label": "Other releases" }), "other releases",
       neighbors().then((found) => drawNeighbors(found, namespace))),
     description && h("p", { class: "description" }, description),
     later(h("div", { "aria-live": "polite" }), "incidents", readIncidents(answer, namespace, signal)),
-    drawFacts(release, items[0]?.who),
+    drawFacts(release, items.length > 0 ? authorOf(items) : undefined),
     drawOmissions([...omissionsOf(answer), ...(more ? [`Only the newest ${items.length} changes are shown. Use reckon show.`] : [])]),
     items.length > 0 && [h("h3", {}, "Summary"), drawSummary(release.summary, page)],
     drawChanges(items),

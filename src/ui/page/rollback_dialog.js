@@ -4,7 +4,7 @@
 import { ask } from "./api.js";
 import { clusterName } from "./cluster_name.js";
 import { h, put } from "./dom.js";
-import { fieldTable } from "./field_diff.js";
+import { fieldTable, foldRoutine } from "./field_diff.js";
 import { omissionsOf } from "./omissions.js";
 import { fill } from "./placeholders.js";
 import { copyable, count, fullTime } from "./format.js";
@@ -53,10 +53,18 @@ function drawChange(change) {
 
 // A plan of several entries has a list for each.
 function drawChanges(changes) {
-  return [...new Set(changes.map(({ entry }) => entry))].map((number) => [
-    number && h("h4", {}, `Entry ${number}`),
-    h("ul", {}, changes.filter(({ entry }) => entry === number).map(drawChange)),
-  ]);
+  const isRoutine = ({ versionOnly, why, keptBy }) => versionOnly && !why && !keptBy;
+
+  return [...new Set(changes.map(({ entry }) => entry))].map((number) => {
+    const own = changes.filter(({ entry }) => entry === number);
+    const routine = own.filter(isRoutine);
+
+    return [
+      number && h("h4", {}, `Entry ${number}`),
+      h("ul", {}, own.filter((change) => !isRoutine(change)).map(drawChange)),
+      foldRoutine(routine.length, h("ul", {}, routine.map(drawChange))),
+    ];
+  });
 }
 
 // The effects of a plan on objects and pods, as `reckon rollback` counts them.
@@ -77,19 +85,28 @@ function summarize({ changes, consequences, incomplete, omitted, refused, restar
   ].filter(Boolean).join(" ");
 }
 
-// The response to a dry run.
-export function drawPlan(answer) {
+// Whether a request undoes one change and keeps the later ones.
+const isRevert = ({ until, release }) => Boolean(until || release);
+
+// As for `reckon revert`, a plan that may leave a part of the change in place is partial.
+const isPartialRevert = (request, { consequences = [], omitted }) =>
+  isRevert(request) && (omitted > 0 || consequences.some(({ effect }) => effect === "keep"));
+
+// The response to a dry run of `request`. `question` is drawn below the warnings.
+export function drawPlan(request, answer, question) {
   const { breakage = [], changes, consequences = [], incomplete, manifests, notChecked, omitted, refused, restarts, to, time: when } = answer;
   const { accepted = [], entries, notPredicted = [], uncertain = [], waitsFor } = answer;
-  // A warning, such as that Helm will not know of a revert, must not be below a long diff.
-  const warnings = consequences.filter(({ effect }) => effect === "warning");
+  // A warning, such as that Helm will not know of a revert, must not be below a long diff. Nor
+  // must a revert's conflicts.
+  const warnings = (isRevert(request) ? ["warning", "keep"] : ["warning"]).flatMap((first) => consequences.filter(({ effect }) => effect === first));
   const warned = warnings.length > 0 && h("ul", { class: "warnings" }, warnings.map(drawConsequence));
-  const others = consequences.filter(({ effect }) => effect !== "warning");
+  const others = consequences.filter((one) => !warnings.includes(one));
   const listed = others.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, others.map(drawConsequence))];
   const unchecked = omissionsOf({ coverage: answer.coverage, notChecked }).map((text) => h("p", { class: "caution" }, text));
 
   if (changes.length === 0) {
-    return [h("p", {}, "Nothing to do: there are no changes to revert."), warned, unchecked, listed];
+    return [h("p", {}, isPartialRevert(request, answer) ? "No part of this change can be reverted." : "Nothing to do: there are no changes to revert."),
+      warned, unchecked, listed];
   }
   return [
     h("p", {}, `${count(changes.length, "change")}, as of revision ${to}, `, fullTime(when), ". ",
@@ -97,6 +114,7 @@ export function drawPlan(answer) {
     refused > 0 && h("p", { class: "removed" }, `${count(refused, "object")} cannot be restored, so the plan cannot be applied. An option may help.`),
     incomplete && h("p", { class: "removed" }, "The plan is too large to predict all of its consequences. Preview one namespace or workload at a time."),
     warned,
+    question,
     unchecked,
     entries > 1 && h("p", { class: "caution" }, `This takes ${entries} log entries, and is not atomic.`, waitsFor && ` Between them, it waits for ${waitsFor}.`),
     notPredicted.map((text) => h("p", { class: "caution" }, `Not predicted: ${text}.`)),
@@ -172,7 +190,6 @@ class Back {
     await fill(this.plan, asked, (answer) => {
       this.shown = answer;
       this.go.hidden = this.reason.hidden = answer.mirror === true;
-      this.go.disabled = this.go.hidden || answer.changes.length === 0 || answer.refused > 0 || answer.dataLoss > 0;
       return this.draw(answer);
     }, () => this.look());
     if (!this.go.disabled && document.activeElement !== this.reason) {
@@ -181,15 +198,22 @@ class Back {
   }
 
   draw(answer) {
-    const { changes, dataLoss } = answer;
-    // Each dry run gets a new, unticked box: a confirmation covers one plan only.
-    const confirm = h("input", { type: "checkbox", name: "deleteData", onchange: () => { this.go.disabled = !confirm.checked; } });
-
-    return [
-      drawPlan(answer),
-      changes.length > 0 && dataLoss > 0 && !answer.mirror &&
-        h("label", { class: "removed" }, confirm, ` Destroy the data of ${count(dataLoss, "claim")}. This cannot be undone.`),
+    const { changes, dataLoss, mirror, refused } = answer;
+    const canApply = changes.length > 0 && !mirror && !(refused > 0);
+    // Each dry run gets new, unticked boxes: a confirmation covers one plan only.
+    const boxes = [];
+    const update = () => { this.go.disabled = !canApply || boxes.some(({ checked }) => !checked); };
+    const confirm = (name, text) => {
+      boxes.push(h("input", { type: "checkbox", name, onchange: update }));
+      return h("label", { class: "removed" }, boxes.at(-1), ` ${text}`);
+    };
+    const content = [
+      drawPlan(this.request, answer, canApply && isPartialRevert(this.request, answer) && confirm("partial", "This revert is partial. Revert the rest anyway.")),
+      canApply && dataLoss > 0 && confirm("deleteData", `Destroy the data of ${count(dataLoss, "claim")}. This cannot be undone.`),
     ];
+
+    update();
+    return content;
   }
 
   // Repeats the request for an entry while the server says that it must wait.
@@ -238,9 +262,8 @@ class Back {
     this.go.disabled = true;
     await fill(this.plan, sent.then((answer) => answer.next ? this.commitEntries(answer) : answer),
       ({ revision, changes, consequences = [], entries, omitted, reason: recorded, surprises = [] }) => {
-        const isRevert = this.request.until || this.request.release;
-        const kept = [...consequences.filter(({ effect }) => isRevert && effect === "keep"), ...surprises];
-        const success = isRevert && (kept.length > 0 || omitted > 0) ? "Partly reverted" : "Done";
+        const kept = [...consequences.filter(({ effect }) => isRevert(this.request) && effect === "keep"), ...surprises];
+        const success = isRevert(this.request) && (kept.length > 0 || omitted > 0) ? "Partly reverted" : "Done";
         const outcome = surprises.some(({ effect }) => effect === "differs") ? "Not as planned" : success;
 
         this.isDone = this.go.hidden = this.reason.hidden = true;

@@ -8,6 +8,7 @@ export const TIME_EXAMPLES = "-15m, 2026-12-21 14:30, 4703";
 
 const UNIT_MS = { s: 1000, m: 60 * 1000, h: 3600 * 1000, d: 24 * 3600 * 1000 };
 const RELATIVE = /^-(\d{1,5}[smhd]){1,4}$/;
+const RELEASE = /^((helm|argocd|flux)\/|apply:)/;
 const TIME = /^(?:(\d{4}-\d\d-\d\d)[T ])?(\d?\d:\d\d)(:\d\d)? ?(Z|[+-]\d\d:\d\d)?$/;
 
 // `text` is "YYYY-MM-DD HH:MM:SS". When clocks change, a local time is skipped or occurs twice.
@@ -29,6 +30,9 @@ function fromLocal(text) {
 export function parseWhen(text = "") {
   const [isTime, date, minute, second = ":00", zone] = TIME.exec(text) ?? [];
 
+  if (RELEASE.test(text)) {
+    throw new Error("Enter a time or a revision here, not a release.");
+  }
   if (!isTime || (zone && !date)) {
     return text;
   }
@@ -42,7 +46,11 @@ export function parseWhen(text = "") {
 }
 
 // Like parseWhen(), but a relative time becomes absolute, so that it holds for several requests.
+// It also accepts a release, as the history's `from` and `to` do.
 export function pinWhen(text = "") {
+  if (RELEASE.test(text)) {
+    return text;
+  }
   if (!RELATIVE.test(text)) {
     return parseWhen(text);
   }
@@ -54,6 +62,9 @@ export function pinWhen(text = "") {
 export function describeWhen(when) {
   if (/^\d+$/.test(when)) {
     return `revision ${when}`;
+  }
+  if (RELEASE.test(when)) {
+    return when;
   }
   return when.startsWith("-") ? `${when.slice(1)} ago` : fullTime(when);
 }

@@ -221,10 +221,12 @@ def a_release_is_one_page(here, view):
 
 def a_shared_session_id_does_not_merge_users(view):
     changes = [{"who": {"user": user, "session": "same"}} for user in ("ann", "bob", "ann")]
+    changes += [{"who": {"user": user, "release": {"id": "helm/a/b@1:2"}}}
+                for user in ("Helm", "unknown", "helm")]  # As a mirror names them.
     expect_equal(view.run("""
         const { groupRows } = await import("/change_groups.js");
         return groupRows(arguments[0], () => false).map(({ changes }) => changes.length)
-        """, changes), [2, 1])
+        """, changes), [2, 1, 3])
 
 
 def a_partial_revert_says_so(here, view):
@@ -239,6 +241,10 @@ def a_partial_revert_says_so(here, view):
             openBack("Undo", { to: arguments[0], until: arguments[1],
                 objects: [{ resource: "configmaps", namespace: "default", name: "partly" }] });
             """, *revisions)
+        if later == "3":
+            wait_in(view, "dialog .warnings", "data.b")
+            expect_equal(view.run("return document.querySelector('dialog .main').disabled"), True)
+            view.click("dialog input[name=partial]")
         view.click("dialog .main:enabled")
         wait_in(view, "dialog", outcome + ", in one entry")
         expect_equal("data.b" in text_of(view, "dialog"), later == "3")
