@@ -30,6 +30,10 @@ static inline struct bytes gitops_label(const struct doc *object, const char *ke
 /* Whether the labels or annotations of `live` name the release, whoever wrote them. */
 bool gitops_tracking_is_marked(const struct gitops_release *release, const struct doc *live);
 
+/* gitops_tracking_record.c: whether Helm, or else another field manager, has written the object.
+ * With `annotation`, which begins with "f:", only the owners of that field count. */
+bool gitops_record_has_writer(const struct doc *live, bool is_helm, const char *annotation);
+
 /* -- gitops_tracking_options.c ----------------------------------------------------------------- */
 
 /* The value of the sync option `name` in an object's annotation, or in an Application's `spec`.

@@ -284,9 +284,7 @@ static bool is_newer_than(const struct object *object, const struct object *helm
            created_s(object) > CLOCK_SKEW_S && (uint64_t)created_s(object) - CLOCK_SKEW_S > ended_s;
 }
 
-/* Whether Helm, or else another field manager, has written the object. With `annotation`, only the
- * owners of that field count. */
-static bool has_writer(const struct doc *live, bool is_helm, const char *annotation)
+bool gitops_record_has_writer(const struct doc *live, bool is_helm, const char *annotation)
 {
     FOR_EACH (entry, GET(live, Object.metadata.managedFields)) {
         const struct doc *owned = tree_at(entry, "fieldsV1.f:metadata.f:annotations");
@@ -318,12 +316,12 @@ static bool may_be_in_manifest(const struct gitops_record *record,
         return false;
     }
     if (name.size == 0) {
-        return has_writer(live, true, NULL);
+        return gitops_record_has_writer(live, true, NULL);
     }
     other = is_neighbour ? find_helm_records(view, lookup_key(record->helm).namespace, name).latest
                          : NULL;
     return other == NULL || created_s(other) >= created_s(record->helm) ||
-           has_writer(live, false, "f:" HELM_NAME);
+           gitops_record_has_writer(live, false, "f:" HELM_NAME);
 }
 
 /* The ID is "APPLICATION:GROUP/KIND:NAMESPACE/NAME" (argo-cd, isSelfReferencedObj() in

@@ -90,6 +90,14 @@ static bool is_kept_by_argo_cd(
            text_is(gitops_annotation(live, "helm.sh/resource-policy"), "keep");
 }
 
+/* Unlike an upgrade, an uninstall reads the annotation from the stored manifest (helm,
+ * filterManifestsToKeep() in pkg/action/resource_policy.go). It is there if Helm has set it. */
+static bool is_kept_by_helm(const struct deletion *deletion, const struct doc *live)
+{
+    return gitops_tracking_why_kept(&deletion->release, live) != NULL &&
+           gitops_record_has_writer(live, true, "f:helm.sh/resource-policy");
+}
+
 /* The inventory also has the chart's crds/, which lack Helm's annotations and stay
  * (helm-controller, AddCRDs() in internal/inventory/inventory.go). */
 static bool is_uninstalled(
@@ -113,12 +121,12 @@ static bool is_deleted(
 {
     const struct gitops_release *release = &deletion->release;
 
+    if (release->tool == GITOPS_HELM) {
+        return !is_kept_by_helm(deletion, live) && is_uninstalled(deletion, object, live);
+    }
     if (release->tool == GITOPS_ARGO_CD ? is_kept_by_argo_cd(deletion, object, live)
                                         : gitops_tracking_why_kept(release, live) != NULL) {
         return false;
-    }
-    if (release->tool == GITOPS_HELM) {
-        return is_uninstalled(deletion, object, live);
     }
     switch (gitops_record_membership(&deletion->record, release, deletion->view, object, live)) {
     case GITOPS_OUTSIDE:

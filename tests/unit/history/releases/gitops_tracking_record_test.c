@@ -112,8 +112,10 @@ RIG_TEST(a_helm_release_is_uninstalled)
     define(&helm_release);
     create_member("a", MARKS "}");
     create_member("copy", LABELS("helm"));
-    create_member("kept", MARKS ", helm.sh/resource-policy: keep}");
-    create_member("moved", "");
+    apply("/api/v1/namespaces/shop/configmaps/kept", "helm-controller",
+        "{apiVersion: v1, kind: ConfigMap, metadata: {name: kept, " MARKS
+        ", helm.sh/resource-policy: keep}}}");
+    create_member("moved", "annotations: {helm.sh/resource-policy: keep}"); /* Not by Helm. */
     rollback_rig_mark();
     assert_string_equal(preview(&helm_release, FINALIZER, "spec: {}"),
         "delete configmap/a, unknown helmrelease/app");
