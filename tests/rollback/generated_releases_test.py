@@ -9,6 +9,7 @@ Each change is checked on the cluster and on a default mirror, which cannot read
 """
 
 import argparse
+import base64
 import collections
 import json
 import random
@@ -134,6 +135,49 @@ def helm(user, chance):
         if compare(user, wanted, "helm/shop",
                    lambda wanted=wanted: upgrade(user, "shop", wanted, flags), True) != "refused":
             objects = wanted
+
+
+def service(name, port):
+    return manifest("Service", name, spec={
+        "type": "NodePort", "ports": [{"port": 80, "nodePort": port}]})
+
+
+def crd(user):
+    group = user.namespace.name + ".example.com"
+    return manifest(
+        "CustomResourceDefinition", "things." + group, apiVersion="apiextensions.k8s.io/v1", spec={
+            "group": group, "scope": "Cluster", "names": {"kind": "Thing", "plural": "things"},
+            "versions": [{"name": "v1", "served": True, "storage": True,
+                          "schema": {"openAPIV3Schema": {"type": "object"}}}]})
+
+
+def compare_upgrade(user, objects, is_exact):
+    return compare(user, objects, "helm/shop", lambda: upgrade(user, "shop", objects), is_exact)
+
+
+def helm_hooks(user, _):
+    """An object of the last manifest becomes a hook."""
+    for name, events, more, is_deleted in (
+            ("before", "pre-install,pre-upgrade", {}, True), ("idle", "pre-install", {}, True),
+            ("after", "post-upgrade", {}, False), ("kept", "pre-upgrade", KEEP, False)):
+        upgrade(user, "shop", [config("base"), config(name)])
+        hook = config(name, {"helm.sh/hook": events, **more})
+        real = compare_upgrade(user, [config("base"), hook], True)
+        expect(real == [name] * is_deleted, "%s: Helm deleted %s" % (events, real))
+
+
+def helm_refusals(user, chance):
+    old = [config("base"), service("old", 30081)]
+    thing = manifest("Thing", "one", apiVersion=crd(user)["spec"]["group"] + "/v1")
+    files = [config("file%d" % i, value=base64.b64encode(chance.randbytes(150000)).decode())
+             for i in range(4)]
+    upgrade(user, "shop", old)
+    for objects, is_exact in (([*old, crd(user), thing], True), ([*old, *files], False),
+                              ([config("base"), service("new", 30081)], True)):
+        expect(compare_upgrade(user, objects, is_exact) == "refused", "Helm refuses it")
+    user.run("helm uninstall shop --keep-history -n " + user.namespace.name)
+    compare(user, [config("base")], "helm/shop", lambda: "refused" if user.cluster.run(
+        "helm upgrade shop shop -n " + user.namespace.name)[0] else None, False)
 
 
 # -- Argo CD
@@ -273,13 +317,8 @@ def argo_cd_child(user, chance):
 
 def argo_cd_definition(user, _):
     """Argo CD does not mark a CRD, and never prunes it."""
-    name = "things.%s.example.com" % user.namespace.name
-    definition = manifest(
-        "CustomResourceDefinition", name, apiVersion="apiextensions.k8s.io/v1", spec={
-            "group": name.partition(".")[2], "scope": "Cluster",
-            "names": {"kind": "Thing", "plural": "things"}, "versions": [{
-                "name": "v1", "served": True, "storage": True,
-                "schema": {"openAPIV3Schema": {"type": "object"}}}]})
+    definition = crd(user)
+    name = definition["metadata"]["name"]
     key = deploy_application(user, [config("base")])
     expect(sync(user, key, [config("base", value="2"), definition]) is None, "a sync")
     release = "argocd/%s@%s" % (key.name, user.output.strip())
@@ -292,7 +331,37 @@ def argo_cd_definition(user, _):
     user.expect_exists(Key("CustomResourceDefinition", "", name))
 
 
-ROUNDS = {helm: 4, argo_cd_sync: 3, argo_cd_child: 2, argo_cd_definition: 1}
+def argo_cd_order(user, _):
+    """A renamed Service gets the node port only if the old one is pruned first."""
+    key = deploy_application(user, [config("base"), service("a", 30082)])
+    for name, options, expected in ("b", [], []), ("c", ["PruneLast=true"], "refused"):
+        objects = [config("base"), service(name, 30082)]
+        user.cluster.patch(key, spec={"syncPolicy": {"syncOptions": options}})
+        refresh(user, key)
+        user.mark(user.key("Service", "a"), user.key("Service", "b"))
+        expect(compare(user, objects, "argocd/" + key.name, lambda objects=objects: sync(
+            user, key, objects), True) == expected, "the result with %s" % options)
+
+
+def argo_cd_project(user, _):
+    """A project permits no cluster-scoped kind unless it lists it."""
+    name = user.namespace.name
+    user.cluster.create(Key("AppProject", "argocd", name), spec={
+        "sourceRepos": ["*"], "destinations": [{"server": "*", "namespace": "argo-*"}],
+        "namespaceResourceBlacklist": [{"group": "", "kind": "Secret"}]})
+    key = deploy_application(user, [config("base")], project=name)
+    refresh(user, key)
+    expect(predict(user, [config("base")], "argocd/" + name)["cluster"] == ("fine", []), "fine")
+    elsewhere = config("elsewhere")
+    elsewhere["metadata"]["namespace"] = "default"
+    for one in crd(user), manifest("Secret", "login"), elsewhere:
+        objects = [config("base"), one]
+        expect(compare(user, objects, "argocd/" + name, lambda objects=objects: sync(
+            user, key, objects), False) == "refused", "Argo CD refuses the " + one["kind"])
+
+
+ROUNDS = {helm: 4, helm_hooks: 1, helm_refusals: 1, argo_cd_sync: 3, argo_cd_child: 2,
+          argo_cd_definition: 1, argo_cd_order: 1, argo_cd_project: 1}
 
 
 def main():
@@ -306,7 +375,7 @@ def main():
     harness.enter("helm", "argocd")
     with clusters.start(options.reckon) as cluster:
         cluster.source = cluster.data
-        if cases != [helm]:
+        if any(case.__name__.startswith("argo") for case in cases):
             cluster.create(Key("Namespace", "", "argocd"))
             cluster.check("git init -q repo")
             argo_cd.ArgoCd(cluster, "argocd").start()

@@ -316,12 +316,16 @@ static struct bytes explain(enum err err)
     }
 }
 
-static bool is_skipped_hook(const struct exchange_batch *batch, const struct doc *object)
+static bool is_skipped_hook(
+    struct exchange *exchange, const struct exchange_batch_document *document)
 {
+    const struct exchange_batch *batch = exchange_batch_of(exchange);
+    const struct doc *object = document->object;
     const struct bytes events = gitops_tracking_hook(GITOPS_ARGO_CD, object);
 
     if (batch->release.tool != GITOPS_NONE) {
-        return gitops_tracking_is_transient(batch->release.tool, object);
+        return gitops_tracking_is_transient(batch->release.tool, object) ||
+               exchange_batch_is_pruned_hook(exchange, document);
     }
     return events.size > 0 && gitops_tracking_is_idle_hook(GITOPS_ARGO_CD, events) &&
            gitops_tracking_hook(GITOPS_HELM, object).size == 0;
@@ -339,7 +343,7 @@ struct bytes exchange_batch_resolve(
     /* A hook may have a generated name, or the name of another object. In an ApplySet it claims its
      * key, so that what an earlier apply created is not pruned. Neither does Argo CD prune what it
      * skips (argo-cd, IsHook() in gitops-engine/pkg/sync/hook/hook.go). */
-    if (is_skipped_hook(batch, document->object) && (why.size > 0 || !claims_key)) {
+    if (is_skipped_hook(exchange, document) && (why.size > 0 || !claims_key)) {
         return bytes_of(NULL, 0);
     }
     return why.size > 0 ? why : explain(claim_key(exchange, document));
@@ -372,7 +376,7 @@ bool exchange_batch_prepare(
     struct bytes why = exchange_batch_resolve(exchange, document);
     struct doc manifest = *document->object;
 
-    document->is_skipped = is_skipped_hook(exchange_batch_of(exchange), &manifest);
+    document->is_skipped = is_skipped_hook(exchange, document);
     warn_of_hook(exchange, document);
     if (why.size == 0 && !document->is_skipped && exchange->is_dry_run) {
         why = exchange_batch_adapt(exchange, document, child, &manifest);

@@ -54,6 +54,9 @@ struct exchange_batch {
     /* These fields are reset for each attempt. */
     struct exchange_stage stage;
     struct gitops_record record;
+    const struct doc *project; /* The `spec` of the Application's AppProject; or NULL. */
+    bool is_of_flux;           /* A HelmRelease manages the Helm release. */
+    bool prunes_last;
     struct map keys; /* Maps object keys to the documents seen so far. */
     uint32_t count;  /* The length of `documents`. */
     uint32_t next;   /* The number of finished documents. */
@@ -139,6 +142,11 @@ bool exchange_batch_may(
 struct bytes exchange_batch_adapt(struct exchange *exchange,
     struct exchange_batch_document *document, struct exchange *child, struct doc *manifest);
 
+/* Whether the resolved document is a Helm hook, and Helm would delete its object as a member that
+ * the manifest no longer has. */
+bool exchange_batch_is_pruned_hook(
+    struct exchange *exchange, const struct exchange_batch_document *document);
+
 /* exchange_batch_secret.c: for a dry run, put the `live` values into an unshared `manifest` where
  * its own are the same or cannot be compared. `live` may be NULL. */
 void exchange_batch_adapt_secret(struct exchange *exchange,
@@ -148,6 +156,14 @@ void exchange_batch_adapt_secret(struct exchange *exchange,
 /* exchange_batch_record.c: fill in the batch's `record`, and say what is unknown about the release.
  */
 void exchange_batch_read_record(struct exchange *exchange);
+
+/* -- exchange_batch_project.c ------------------------------------------------------------------ */
+
+/* Set the batch's `project`, if the user may get it. */
+void exchange_batch_read_project(struct exchange *exchange, const struct doc *application);
+
+/* Whether the `spec` of an AppProject permits the object's kind and namespace. */
+bool exchange_batch_project_permits(const struct doc *project, const struct rollback_scope *scope);
 
 /* -- exchange_batch_prune.c -------------------------------------------------------------------- */
 

@@ -447,7 +447,7 @@ static bool prune_member(
     struct pruning *pruning, struct object *object, const struct object_key *key)
 {
     AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
-    const struct exchange_batch *batch = pruning->batch;
+    struct exchange_batch *batch = pruning->batch;
     struct rollback_scope scope = {.kind = registry_kind_of(pruning->view, key),
         .namespace = key->namespace,
         .name = key->name};
@@ -470,6 +470,7 @@ static bool prune_member(
         return true;
     }
     if (gitops_tracking_why_kept(&batch->release, &live) == NULL) {
+        batch->prunes_last |= gitops_record_prunes_last(batch->release.tool, NULL, &live);
         if (membership == GITOPS_POSSIBLE) {
             add_doubt(pruning, &pruning->possible, &scope);
         } else if (membership == GITOPS_PROBABLE) {
@@ -567,6 +568,9 @@ static bool prune_release(struct pruning *pruning)
 {
     if (!prune_members(pruning, true) || !prune_members(pruning, false)) {
         return false;
+    }
+    if (pruning->batch->prunes_last) { /* Until then, the members keep their ports and quota. */
+        pruning->batch->pruning_index = pruning->batch->sent;
     }
     report_unlisted(pruning);
     report_doubt(pruning, &pruning->unconfirmed,

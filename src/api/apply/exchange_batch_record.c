@@ -4,6 +4,7 @@
 
 #include "api/encryption/exchange_secret.h"
 #include "base/auto.h"
+#include "base/compression.h"
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/try.h"
@@ -13,22 +14,72 @@
 #include "state/registry/type_registry.h"
 #include "state/view_resource.h"
 
-enum { HELM_RELEASE_MAX = 32 << 20 };
+enum {
+    HELM_RELEASE_MAX = 32 << 20,
+    RECORD_MAX = 1 << 20, /* The limit of a Secret or ConfigMap. */
+    GZIP_WINDOW = 32 << 10,
+    /* The record has each manifest, and its template, which is in base64 and compresses worse. The
+     * compressed whole is in base64 again (helm, encodeRelease() in pkg/storage/driver/util.go). */
+    RECORD_FACTOR = 4
+};
+
+/* The size of Helm's last record, and the estimated share of its manifest; 0 if not known. */
+struct record_size {
+    size_t whole, manifest;
+};
+
+/* How much these manifests add to a record. The result stops growing far above the limit. */
+static size_t estimate_size(struct bytes text)
+{
+    AUTO(buffer_deinit) struct buffer packed = {.size_max = RECORD_MAX};
+
+    for (size_t at = 0; at < text.size; at += GZIP_WINDOW) {
+        const size_t size = text.size - at < GZIP_WINDOW ? text.size - at : GZIP_WINDOW;
+
+        if (compression_pack(bytes_of(text.base + at, size), &packed) != ERR_OK) {
+            return RECORD_FACTOR * (size_t)RECORD_MAX;
+        }
+    }
+    return RECORD_FACTOR * packed.size;
+}
+
+/* The chart's other files and its values are not in the input, so this is only an estimate. */
+static void check_record_size(struct exchange *exchange, struct record_size last)
+{
+    AUTO(buffer_deinit) struct buffer json = {.size_max = HELM_RELEASE_MAX};
+    const struct exchange_batch *batch = exchange_batch_of(exchange);
+    enum err err = ERR_OK;
+
+    for (uint32_t i = 0; err == ERR_OK && i < batch->sent; i++) {
+        err = doc_json_encode(batch->documents[i].object, DOC_JSON_COMPACT, &json);
+    }
+    if (err != ERR_OK ||
+        last.whole + estimate_size(buffer_bytes(&json)) > RECORD_MAX + last.manifest) {
+        exchange_batch_add_unchecked(exchange, "release",
+            bytes_of_string("Helm may fail, because its record of the release may exceed 1 MiB"));
+    }
+}
 
 /* This fails on a mirror that has only the digests of Secrets. For the format, see helm
  * pkg/storage/driver/util.go, decodeRelease(), and pkg/release/v1/release.go. */
-static enum err read_manifest(struct exchange *exchange, const struct schema_kind *kind)
+static enum err read_manifest(
+    struct exchange *exchange, const struct schema_kind *kind, struct record_size *out_size)
 {
     AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
     AUTO(buffer_deinit) struct buffer json = {.size_max = HELM_RELEASE_MAX};
     struct exchange_batch *batch = exchange_batch_of(exchange);
     struct doc stored, release;
+    size_t size;
 
     TRY(exchange_open_object(exchange, kind, batch->record.helm, &stored));
     TRY(helm_payload_unpack(&stored, kind->builtin == KIND_SECRET, &json));
     TRY(doc_json_decode(buffer_bytes(&json), &scratch, &release, NULL));
-    return gitops_record_read_manifest(&batch->record, exchange->view, batch->release.key.namespace,
-        tree_text(&release, "manifest"));
+    TRY(gitops_record_read_manifest(&batch->record, exchange->view, batch->release.key.namespace,
+        tree_text(&release, "manifest")));
+    size = tree_text(GET(&stored, Secret.data), "release").size;
+    *out_size = (struct record_size){.whole = kind->builtin == KIND_SECRET ? size / 4 * 3 : size,
+        .manifest = estimate_size(tree_text(&release, "manifest"))};
+    return ERR_OK;
 }
 
 /* Flux may keep Helm's records outside the release's namespace.
@@ -57,6 +108,7 @@ static struct bytes find_storage(struct exchange *exchange)
             .namespace = key.namespace,
             .name = key.name};
         if (scope.kind != NULL && exchange_batch_may(exchange, "get", &scope)) {
+            exchange_batch_of(exchange)->is_of_flux = true;
             return storage;
         }
     }
@@ -73,31 +125,38 @@ static bool may_read_all(
 }
 
 /* A user who may not read the records is told that deletions may be missing. */
-static void read_helm(struct exchange *exchange)
+static struct record_size read_helm(struct exchange *exchange)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);
     struct gitops_record *record = &batch->record;
     const struct bytes storage = find_storage(exchange);
+    struct record_size size = {0};
     struct object_key key;
 
     if (!may_read_all(exchange, builtin_kind(KIND_SECRET), storage) ||
         !may_read_all(exchange, builtin_kind(KIND_CONFIG_MAP), storage)) {
-        return;
+        return size;
     }
     gitops_record_find_helm(record, exchange->view, storage, batch->release.key.name);
     if (record->is_pending) {
         exchange_batch_add_unchecked(exchange, "release",
             bytes_of_string("Helm refuses an upgrade until the release's pending operation ends"));
     }
+    if (record->is_uninstalled) {
+        exchange_batch_add_unchecked(exchange, "release",
+            bytes_of_string("the release is uninstalled, so Helm refuses an upgrade without "
+                            "--install"));
+    }
     if (record->helm != NULL &&
         object_key_decode(object_key_encoded(record->helm), &key) == ERR_OK &&
-        read_manifest(exchange, registry_kind_of(exchange->view, &key)) != ERR_OK) {
+        read_manifest(exchange, registry_kind_of(exchange->view, &key), &size) != ERR_OK) {
         object_map_deinit(&record->objects);
         record->has_unknown_kind = false;
         tree_append(&exchange->past.back.rollback->writing.tree, &batch->warnings,
             doc_text("Helm's last manifest cannot be read here, so the release's objects are "
                      "found by their annotations"));
     }
+    return size;
 }
 
 void exchange_batch_read_record(struct exchange *exchange)
@@ -105,13 +164,20 @@ void exchange_batch_read_record(struct exchange *exchange)
     struct exchange_batch *batch = exchange_batch_of(exchange);
     struct doc source;
 
+    batch->project = NULL;
+    batch->is_of_flux = batch->prunes_last = false;
     if (batch->release_omission.size > 0) {
         exchange_batch_add_unchecked(exchange, "release", batch->release_omission);
     }
     if (batch->release.tool == GITOPS_HELM) {
-        read_helm(exchange);
+        check_record_size(exchange, read_helm(exchange));
     } else if (exchange_batch_read_source(exchange, exchange->view, &source)) {
         gitops_record_read_status(&batch->record, exchange->view, tree_at(&source, "status"));
+        batch->prunes_last =
+            gitops_record_prunes_last(batch->release.tool, tree_at(&source, "spec"), NULL);
+        if (batch->release.tool == GITOPS_ARGO_CD) {
+            exchange_batch_read_project(exchange, &source);
+        }
     }
     if (batch->record.has_unknown_kind) {
         exchange_batch_add_unchecked(exchange, "release",

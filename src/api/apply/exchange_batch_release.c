@@ -5,11 +5,14 @@
 
 #include "api/encryption/exchange_secret.h"
 #include "api/errors/exchange_errors.h"
+#include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 #include "state/view_resource.h"
 
@@ -233,12 +236,45 @@ static struct bytes check_size(struct exchange *exchange, struct exchange_batch_
             : "");
 }
 
+/* Helm resolves all kinds before it applies a template, and creates the files of crds/ only in an
+ * install (helm, performUpgrade() in pkg/action/upgrade.go, and installCRDs() in install.go). Flux
+ * can create them first (helm-controller docs/spec/v2/helmreleases.md, "Controlling the lifecycle
+ * of Custom Resource Definitions"). Returns why the document is refused; empty if it is not. */
+static struct bytes check_kind(struct exchange *exchange, struct exchange_batch_document *document)
+{
+    const struct exchange_batch *batch = exchange_batch_of(exchange);
+
+    if (batch->release.tool != GITOPS_HELM ||
+        registry_kind_typed(exchange->past.back.then, GET_TEXT(document->object, Object.apiVersion),
+            GET_TEXT(document->object, Object.kind)) != NULL) {
+        return bytes_of(NULL, 0);
+    }
+    if (batch->record.helm != NULL && !batch->is_of_flux) {
+        return bytes_of_string("Helm would refuse it, because its kind is not served before the "
+                               "upgrade: apply the CRD first");
+    }
+    exchange_batch_doubt(exchange, document,
+        bytes_of_string("its kind is not served yet, so Helm refuses it unless the CRD is "
+                        "installed first, from crds/"));
+    return bytes_of(NULL, 0);
+}
+
 static struct bytes adapt_to_tool(struct exchange *exchange,
     struct exchange_batch_document *document, struct tree *tree, struct doc *manifest,
     const struct doc *live)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);
+    const struct bytes why = check_kind(exchange, document);
 
+    if (why.size > 0) {
+        return why;
+    }
+    if (batch->project != NULL &&
+        !exchange_batch_project_permits(batch->project, &document->scope)) {
+        exchange_batch_doubt(exchange, document,
+            bytes_of_string("Argo CD may refuse the sync, because the AppProject does not permit "
+                            "its kind or namespace"));
+    }
     if (tree_at(manifest, "sops.mac") != NULL) {
         if (document->scope.kind->builtin != KIND_SECRET) {
             return skip(exchange, document, "SOPS has encrypted it");
@@ -256,6 +292,58 @@ static struct bytes adapt_to_tool(struct exchange *exchange,
     batch->stage.mode.keeps_managers = true;
     return document->action.is_foreign ? adapt_foreign(exchange, document, live)
                                        : check_size(exchange, document);
+}
+
+static bool has_node_port(const struct doc *service, int64_t number)
+{
+    FOR_EACH (port, GET_LIST(service, Service.spec.ports)) {
+        if (GET_INT(port, ServicePort.nodePort) == number) {
+            return true;
+        }
+    }
+    return GET_INT(service, Service.spec.healthCheckNodePort) == number;
+}
+
+static bool is_allocated(const struct view *view, const struct object *own, int64_t number)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
+    const struct object *object;
+    struct object_key_range range;
+    struct view_list list;
+    struct doc service;
+
+    if (object_key_range_of(bytes_of(NULL, 0), bytes_of_string("services"), VIEW_ALL_NAMESPACES,
+            &range) != ERR_OK ||
+        view_list_init(&list, view, &range, bytes_of(NULL, 0), 0) != ERR_OK) {
+        return false;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        arena_reset(&scratch);
+        if (object != own && text_contains(object_peek_value(object, "spec", NULL), "odePort") &&
+            object_doc_of(object, builtin_kind(KIND_SERVICE), 0, &scratch, &service) == ERR_OK &&
+            has_node_port(&service, number)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A mirror has no records of its source's node ports, so the allocator takes all for free. Returns
+ * why the Service is refused; empty if it is not. `live` may be NULL. */
+static struct bytes check_node_ports(
+    struct exchange *exchange, const struct doc *manifest, const struct object *live)
+{
+    const struct view *view = exchange_batch_of(exchange)->stage.commands.view;
+
+    FOR_EACH (port, GET_LIST(manifest, Service.spec.ports)) {
+        const int64_t number = GET_INT(port, ServicePort.nodePort);
+
+        if (number != 0 && is_allocated(view, live, number)) {
+            return text_format(
+                &exchange->arena, "the node port %lld is already allocated", (long long)number);
+        }
+    }
+    return bytes_of(NULL, 0);
 }
 
 struct bytes exchange_batch_adapt(struct exchange *exchange,
@@ -302,8 +390,42 @@ struct bytes exchange_batch_adapt(struct exchange *exchange,
     if (batch->release.tool != GITOPS_NONE) {
         why = adapt_to_tool(exchange, document, &tree, manifest, live);
     }
+    if (kind->builtin == KIND_SERVICE && why.size == 0 && !document->is_skipped &&
+        view_is_mirror(batch->stage.commands.view)) {
+        why = check_node_ports(exchange, manifest, object);
+    }
     if (kind->builtin == KIND_SECRET && !document->is_skipped) {
         exchange_batch_adapt_secret(exchange, document, &tree, manifest, live);
     }
     return tree.err != ERR_OK ? bytes_of_string(err_text(tree.err)) : why;
+}
+
+/* Hooks are no part of a manifest, and Helm prunes between the pre-upgrade and the post-upgrade
+ * hooks (helm, releasingUpgrade() in pkg/action/upgrade.go). A pre-upgrade hook replaces the
+ * object, and with it the annotation that would keep it. */
+bool exchange_batch_is_pruned_hook(
+    struct exchange *exchange, const struct exchange_batch_document *document)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
+    const struct exchange_batch *batch = exchange_batch_of(exchange);
+    const struct gitops_release *release = &batch->release;
+    const struct bytes events = gitops_tracking_hook(release->tool, document->object);
+    const struct view *view = exchange->past.back.then;
+    const struct object *object;
+    struct object_key key;
+    struct doc live;
+
+    if (release->tool != GITOPS_HELM || events.size == 0 || document->scope.kind == NULL ||
+        gitops_tracking_lists(GITOPS_HELM, events, "post-upgrade") ||
+        (gitops_tracking_lists(GITOPS_HELM, events, "pre-upgrade") &&
+            gitops_tracking_why_kept(release, document->object) != NULL) ||
+        !exchange_batch_may(exchange, "get", &document->scope)) {
+        return false;
+    }
+    key = rollback_scope_key(&document->scope);
+    object = view_get(view, &key);
+    return object != NULL &&
+           object_doc_of(object, document->scope.kind, OBJECT_DOC_METADATA, &scratch, &live) ==
+               ERR_OK &&
+           gitops_record_membership(&batch->record, release, view, object, &live) != GITOPS_OUTSIDE;
 }

@@ -5,6 +5,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
+#include "history/releases/gitops_tracking_record.h"
 
 enum {
     ANNOTATIONS_MAX = 256 << 10,
@@ -103,6 +104,16 @@ struct bytes gitops_tracking_unpredicted(enum gitops_tool tool, const struct doc
     return gitops_tracking_is_remote(spec)
                ? bytes_of_string("destination (another cluster)")
                : find_other_field(tree_at(spec, "syncPolicy"), policy_fields);
+}
+
+/* helm, update() in pkg/kube/client.go; kustomize-controller, reconcile() in
+ * kustomization_controller.go; argo-cd, docs/user-guide/sync-options.md, "Prune Last". */
+bool gitops_record_prunes_last(
+    enum gitops_tool tool, const struct doc *spec, const struct doc *live)
+{
+    return tool != GITOPS_ARGO_CD ||
+           text_is(gitops_option_of_application(spec, "PruneLast"), "true") ||
+           text_is(gitops_option_of_object(live, "PruneLast"), "true");
 }
 
 /* -- Objects ----------------------------------------------------------------------------------- */

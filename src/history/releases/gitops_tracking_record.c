@@ -112,6 +112,7 @@ void gitops_record_find_helm(struct gitops_record *record, const struct view *vi
     } else if (text_is(latest.status, "failed") || text_is(latest.status, "superseded")) {
         record->helm = object_ref(found.latest);
     }
+    record->is_uninstalled = found.latest != NULL && record->helm == NULL && !record->is_pending;
 }
 
 static void add_manifest(struct gitops_record *record, const struct view *view,

@@ -16,6 +16,7 @@ struct gitops_record {
     bool is_known;
     bool has_unknown_kind;     /* It lists a kind or version that is not served. */
     bool is_pending;           /* Helm refuses an upgrade, because an operation is under way. */
+    bool is_uninstalled;       /* It also refuses one if only the release's history is left. */
     struct object_map objects; /* The listed objects that exist. */
     /* The Secret or ConfigMap with the manifest that Helm's next upgrade starts from; or NULL. */
     struct object *helm;
@@ -37,7 +38,7 @@ void gitops_record_deinit(struct gitops_record *record);
 struct bytes gitops_record_helm_storage(
     const struct object *helm_release, const struct gitops_release *release);
 
-/* Set `helm` and `is_pending` from the labels of the records of the release `name`. */
+/* Set `helm`, `is_pending` and `is_uninstalled` from the labels of the release's records. */
 void gitops_record_find_helm(struct gitops_record *record, const struct view *view,
     struct bytes storage_namespace, struct bytes name);
 
@@ -58,6 +59,11 @@ bool gitops_record_may_have(const struct gitops_record *record,
 enum gitops_membership gitops_record_membership(const struct gitops_record *record,
     const struct gitops_release *release, const struct view *view, const struct object *object,
     const struct doc *live);
+
+/* gitops_tracking_options.c: whether the tool prunes only after it has applied its manifests, given
+ * the `spec` of its Application or a `live` member. Either may be NULL. */
+bool gitops_record_prunes_last(
+    enum gitops_tool tool, const struct doc *spec, const struct doc *live);
 
 /* An entry of Flux's inventory. */
 struct gitops_inventory_id {
