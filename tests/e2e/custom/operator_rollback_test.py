@@ -85,6 +85,33 @@ def connect_as(cluster, account, program):
     return client
 
 
+def a_field_manager_makes_no_operator_of_a_person_or_a_pipeline(cluster):
+    def write(client, name, manager, **data):
+        client.ask("PATCH", CORE + "configmaps/%s?fieldManager=%s" % (name, manager),
+                   {"data": data})
+
+    def edit(value):
+        cluster.k("patch", "configmap/person", "--field-manager=platform-team", "-p",
+                  '{"data":{"mode":"%s"}}' % value)
+        write(reflector, "person", "reflector", seen=value)
+        write(pipeline, "pipeline", "github-actions", mode=value)
+
+    with connect_as(cluster, "actions", "kubectl") as pipeline, \
+            connect_as(cluster, "reflector", "reflector") as reflector:
+        for name in "person", "pipeline":
+            cluster.k("create", "configmap", name, "--from-literal=owner=shop")
+        edit("good")
+        target = cluster.revision()
+        edit("bad")
+        pipeline.ask("POST", CORE + "configmaps?fieldManager=github-actions",
+                     {"metadata": {"name": "added"}, "data": {"mode": "bad"}})
+    roll_back(cluster, target, "ns/default")
+    found = {one["metadata"]["name"]: one["data"]
+             for one in cluster.call("GET", CORE + "configmaps")["items"] if "mode" in one["data"]}
+    good = {"mode": "good", "owner": "shop"}
+    expect(found == {"person": {**good, "seen": "bad"}, "pipeline": good}, found)
+
+
 def an_admitted_job_goes_on_running(cluster):
     jobs = "/apis/batch/v1/namespaces/default/jobs"
     flavor = {"template": {"spec": {"nodeSelector": {"flavor": "a100"}}}}
@@ -253,6 +280,7 @@ def a_handwritten_endpoint_slice_is_the_users(cluster):
 if __name__ == "__main__":
     main(1, [a_recreated_object_gets_its_last_status, a_renewed_key_stays_unless_it_is_named,
              keys_in_a_placeholder_outlast_repeated_rollbacks,
+             a_field_manager_makes_no_operator_of_a_person_or_a_pipeline,
              an_admitted_job_goes_on_running,
              a_retired_machine_stays_deleted_unless_its_pool_changed,
              an_adopted_secret_outlives_its_new_owner,

@@ -46,19 +46,30 @@ bool authorship_is_component(struct bytes manager)
            text_begins(manager, "api-priority-and-fairness-");
 }
 
-bool authorship_may_be_operator(struct bytes manager)
+static bool begins_with_one(struct bytes name, const char *const *prefixes)
+{
+    while (*prefixes != NULL && !text_begins(name, *prefixes)) {
+        prefixes++;
+    }
+    return *prefixes != NULL;
+}
+
+bool authorship_is_client(struct bytes program)
 {
     static const char *const clients[] = {"kubectl", "reckon", "k9s", "headlamp", "dashboard",
-        "Mozilla", "lens", "node-fetch", "curl", "Wget", "Python", "python", "OpenAPI-Generator",
-        "Go-http-client", "HashiCorp", "ansible", "before-first-apply", "unknown", NULL};
+        "Mozilla", "lens", "curl", "Wget", "HashiCorp", "ansible", NULL};
 
-    for (const char *const *client = clients; *client != NULL; client++) {
-        if (text_begins(manager, *client)) {
-            return false;
-        }
-    }
-    return manager.size > 0 && !text_is(manager, "oc") && !authorship_is_component(manager) &&
-           !gitops_tracking_is_deploy_tool(manager);
+    return begins_with_one(program, clients) || text_is(program, "oc") ||
+           gitops_tracking_is_deploy_tool(program);
+}
+
+bool authorship_may_be_operator(struct bytes manager)
+{
+    static const char *const defaults[] = {"node-fetch", "Python", "python", "OpenAPI-Generator",
+        "Go-http-client", "before-first-apply", "unknown", NULL};
+
+    return manager.size > 0 && !begins_with_one(manager, defaults) &&
+           !authorship_is_client(manager) && !authorship_is_component(manager);
 }
 
 /* -- Objects ----------------------------------------------------------------------------------- */

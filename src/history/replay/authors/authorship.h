@@ -31,6 +31,10 @@ enum authorship authorship_of_secret(const struct entry_header *header);
 /* Whether a field manager is a part of Kubernetes. */
 bool authorship_is_component(struct bytes manager);
 
+/* Whether a field manager, or the first part of a user agent, is an interactive client or a
+ * deployment tool. */
+bool authorship_is_client(struct bytes program);
+
 /* Whether a field manager may be a program that makes its own decisions. Components, deployment
  * tools, interactive clients and the default names of client libraries are not. */
 bool authorship_may_be_operator(struct bytes manager);

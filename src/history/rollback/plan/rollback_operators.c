@@ -2,6 +2,7 @@
 #include "history/rollback/plan/rollback_operators.h"
 
 #include "base/text.h"
+#include "history/replay/entries/redacted.h"
 #include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
 #include "history/rollback/rollback_impl.h"
@@ -10,6 +11,7 @@
 #include "schema/field/field.h"
 #include "schema/field_set.h"
 #include "state/mirror.h"
+#include "state/object_custom.h"
 
 /* Operators give their workloads an owner. One without an owner comes from a pipeline. Permissions
  * are always rolled back, whoever granted them. */
@@ -125,6 +127,69 @@ static void keep_ownership(struct tree *tree, const struct ownership *ownership,
     }
 }
 
+static const struct doc *time_of(const struct doc *object, const struct doc *wanted)
+{
+    FOR_EACH (entry, GET_LIST(object, Object.metadata.managedFields)) {
+        if (main_fields(entry) != NULL &&
+            is_entry_of(entry, GET_TEXT(wanted, ManagedFieldsEntry.manager)) &&
+            doc_is_equal(GET(entry, ManagedFieldsEntry.operation),
+                GET(wanted, ManagedFieldsEntry.operation))) {
+            return GET(entry, ManagedFieldsEntry.time);
+        }
+    }
+    return NULL;
+}
+
+/* A write sets the time of its manager's entry, in whole seconds, and takes the values that it
+ * changes away from all other managers. */
+static bool is_written_as(struct rollback_planner *planner, const struct schema_kind *kind,
+    const struct change *change, struct bytes manager)
+{
+    const struct doc before =
+        change->before != NULL ? rollback_open(planner, kind, change->before) : doc_object();
+    const struct doc after = rollback_open(planner, kind, change->after);
+    struct ownership ownership = {.manager = manager, .own = doc_object(), .others = doc_object()};
+    struct doc reverted;
+
+    FOR_EACH (entry, GET_LIST(&after, Object.metadata.managedFields)) {
+        if (main_fields(entry) != NULL && is_entry_of(entry, manager) &&
+            !doc_is_equal(time_of(&before, entry), GET(entry, ManagedFieldsEntry.time))) {
+            return true;
+        }
+    }
+    add_fields(planner->tree, &after, &ownership);
+    reverted = with_own_fields(planner->tree, kind, &ownership, &before, &after);
+    return !doc_is_equal(&reverted, &after);
+}
+
+static bool is_readable(const struct schema_kind *kind, const struct object *object)
+{
+    return object == NULL ||
+           (!redacted_is(object) &&
+               (kind->custom == NULL || !object_custom_needs_webhook(object, kind)));
+}
+
+/* Whether a person or a pipeline has written the object with this field manager. */
+static bool is_of_user(
+    struct rollback_planner *planner, const struct rollback_subject *subject, struct bytes manager)
+{
+    const struct object *object = subject->now != NULL ? subject->now : subject->then;
+    const struct change *change;
+    uint32_t cursor = 0;
+    bool is_found = false;
+
+    while (!is_found && (change = rollback_history_next_edit(
+                             planner->source->history, object, &cursor)) != NULL) {
+        const struct arena_mark mark = arena_mark(planner->source->arena);
+
+        is_found = is_readable(subject->kind, change->before) &&
+                   is_readable(subject->kind, change->after) &&
+                   is_written_as(planner, subject->kind, change, manager);
+        arena_release(planner->source->arena, mark);
+    }
+    return is_found;
+}
+
 /* -- Fields ------------------------------------------------------------------------------------ */
 
 /* A mirror may lack audit records. */
@@ -160,7 +225,7 @@ void rollback_operators_keep_renewed(struct rollback_planner *planner,
         }
         add_fields(tree, latest, &ownership);
         merged = with_own_fields(tree, subject->kind, &ownership, latest, target);
-        if (doc_is_equal(&merged, target)) {
+        if (doc_is_equal(&merged, target) || is_of_user(planner, subject, ownership.manager)) {
             continue;
         }
         if (rollback_authors_of(planner, subject).has_account) {
@@ -221,7 +286,7 @@ static void keep_admission(struct rollback_planner *planner, const struct rollba
         ownership.others = doc_object();
         add_fields(tree, &subject->is, &ownership);
         merged = with_own_fields(tree, subject->kind, &ownership, &subject->is, target);
-        if (!doc_is_equal(&merged, target) &&
+        if (!doc_is_equal(&merged, target) && !is_of_user(planner, subject, ownership.manager) &&
             (view_is_mirror(planner->source->now) ||
                 rollback_authors_of(planner, subject).has_account)) {
             *target = merged;

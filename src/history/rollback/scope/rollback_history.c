@@ -12,7 +12,7 @@
 #include "state/mirror.h"
 #include "state/object_peek.h"
 
-enum { KEYS_SIZE_MAX = 256 << 20, OTHERS_MAX = 4096 };
+enum { KEYS_SIZE_MAX = 256 << 20, OTHERS_MAX = 4096, EDITS_MAX = 65536 };
 
 static void put(struct object_map *map, const struct object *object)
 {
@@ -29,6 +29,9 @@ void rollback_history_deinit(struct rollback_history *history)
     object_map_deinit(&history->interleaved.pending);
     object_map_deinit(&history->interleaved.answered);
     change_list_deinit(&history->by_others);
+    object_map_deinit(&history->edits.pending);
+    object_map_deinit(&history->edits.answered);
+    change_list_deinit(&history->edited);
     object_map_deinit(&history->by_users);
     object_map_deinit(&history->by_accounts);
     object_map_deinit(&history->last);
@@ -63,6 +66,29 @@ struct rollback_authors rollback_history_authors(
     look_up(&history->authors, object);
     return (struct rollback_authors){.has_user = object_map_get(&history->by_users, key) != NULL,
         .has_account = object_map_get(&history->by_accounts, key) != NULL};
+}
+
+static const struct change *next_change(
+    const struct change_list *changes, const struct object *object, uint32_t *cursor)
+{
+    while (*cursor < changes->count) {
+        const struct change *change = &changes->items[(*cursor)++];
+
+        if (bytes_are_equal(change_key(change), object_key_encoded(object))) {
+            return change;
+        }
+    }
+    return NULL;
+}
+
+const struct change *rollback_history_next_edit(
+    struct rollback_history *history, const struct object *object, uint32_t *cursor)
+{
+    if (!rollback_history_authors(history, object).has_user) {
+        return NULL;
+    }
+    look_up(&history->edits, object);
+    return next_change(&history->edited, object, cursor);
 }
 
 /* A later object of the same name has other volumes and keys, and may have been another tenant's.
@@ -143,20 +169,14 @@ const struct change *rollback_history_next_other(
         return NULL;
     }
     look_up(&history->interleaved, object);
-    while (*cursor < history->by_others.count) {
-        const struct change *change = &history->by_others.items[(*cursor)++];
-
-        if (bytes_are_equal(change_key(change), object_key_encoded(object))) {
-            return change;
-        }
-    }
-    return NULL;
+    return next_change(&history->by_others, object, cursor);
 }
 
 bool rollback_history_is_pending(const struct rollback_history *history)
 {
     return history->authors.pending.count > 0 || history->versions.pending.count > 0 ||
-           history->interleaved.pending.count > 0 || history->removals.pending.count > 0;
+           history->interleaved.pending.count > 0 || history->removals.pending.count > 0 ||
+           history->edits.pending.count > 0;
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */
@@ -205,6 +225,22 @@ void rollback_history_add_change(struct rollback_history *history, const struct 
     }
 }
 
+enum err rollback_history_add_edit(struct rollback_history *history, struct change change)
+{
+    if (change.after == NULL ||
+        object_map_get(&history->edits.pending, object_key_encoded(change.after)) == NULL) {
+        return ERR_OK;
+    }
+    if (history->edited.count == EDITS_MAX) {
+        return ERR_TOO_MANY;
+    }
+    change_list_append(
+        &history->edited, (struct change){.revision = change.revision,
+                              .before = change.before != NULL ? object_ref(change.before) : NULL,
+                              .after = object_ref(change.after)});
+    return ERR_OK;
+}
+
 /* The scope of exactly these objects. A common namespace lets the log index skip more entries. */
 static enum err scope_of(
     const struct object_map *objects, struct arena *arena, struct past_scope *out_scope)
@@ -232,6 +268,25 @@ static enum err scope_of(
     return ERR_OK;
 }
 
+/* The server derives the default field manager from the user agent in the same way. */
+static struct bytes agent_of(const struct entry_header *header)
+{
+    struct bytes agent = header->actor.agent, program = bytes_of(NULL, 0);
+
+    (void)text_next(&agent, '/', &program);
+    return program;
+}
+
+/* A client can give any field manager, so its user agent decides. */
+static enum authorship author_of(const struct entry_header *header, bool is_secret)
+{
+    if (authorship_of_entry(header) == AUTHORSHIP_ACCOUNT &&
+        authorship_is_client(agent_of(header))) {
+        return AUTHORSHIP_USER;
+    }
+    return is_secret ? authorship_of_secret(header) : authorship_of_entry(header);
+}
+
 static enum err on_entry(void *history, const struct log_filter_match *match)
 {
     for (uint32_t i = 0; i < match->count; i++) {
@@ -242,8 +297,7 @@ static enum err on_entry(void *history, const struct log_filter_match *match)
             return ERR_CORRUPT;
         }
         rollback_history_add_author(history, object_key_bytes_of(&key),
-            text_is(written->resource, "secrets") ? authorship_of_secret(match->header)
-                                                  : authorship_of_entry(match->header));
+            author_of(match->header, text_is(written->resource, "secrets")));
     }
     return ERR_OK;
 }
@@ -275,16 +329,14 @@ static enum err read_authors(
     return log_filter_read(&filter, before.index + 1, last.index, on_entry, history);
 }
 
-/* The server derives the default field manager from the user agent in the same way. */
 static struct bytes program_of(const struct entry_header *header)
 {
-    struct bytes agent = header->actor.agent, program = bytes_of(NULL, 0);
+    const struct bytes program = agent_of(header);
 
     if (text_is(header->actor.method, MIRROR_BY_NONE) ||
         text_is(header->actor.method, MIRROR_BY_FIELD_MANAGER)) {
         return bytes_of_string(ROLLBACK_DELETER_UNKNOWN);
     }
-    (void)text_next(&agent, '/', &program);
     return authorship_of_entry(header) == AUTHORSHIP_ACCOUNT &&
                    !text_is(program, ROLLBACK_DELETER_UNKNOWN)
                ? program
@@ -295,6 +347,19 @@ static enum err on_change(void *history, const struct past_change *change)
 {
     rollback_history_add_change(history, change->before, change->after, program_of(change->header));
     return ERR_OK;
+}
+
+/* A rollback writes in the name of other managers. A manager's name does not show a user. */
+static enum err on_edit(void *history, const struct past_change *change)
+{
+    if (author_of(change->header, false) != AUTHORSHIP_USER ||
+        text_is(change->header->actor.method, MIRROR_BY_FIELD_MANAGER) ||
+        (change->origin != NULL && change->origin->back != 0)) {
+        return ERR_OK;
+    }
+    return rollback_history_add_edit(history,
+        (struct change){
+            .revision = change->revision, .before = change->before, .after = change->after});
 }
 
 static enum err on_removal(void *data, const struct past_change *change)
@@ -358,6 +423,8 @@ static enum err read_pending(
         TRY(read_authors(history, log, after, to));
     }
     TRY(replay(log, &history->versions.pending, walk));
+    walk.on_change = on_edit;
+    TRY(replay(log, &history->edits.pending, walk));
     history->target = after;
     walk.on_change = on_removal;
     TRY(replay(log, &history->removals.pending, walk));
@@ -407,4 +474,5 @@ void rollback_history_finish(struct rollback_history *history)
     finish(&history->versions);
     finish(&history->interleaved);
     finish(&history->removals);
+    finish(&history->edits);
 }

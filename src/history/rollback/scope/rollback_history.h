@@ -31,7 +31,8 @@ struct rollback_history {
     struct bytes session;
     uint64_t until;
     struct rollback_release release; /* The same for a release. The first read only finds it. */
-    struct rollback_lookups authors, versions, interleaved, removals;
+    struct rollback_lookups authors, versions, interleaved, removals, edits;
+    struct change_list edited;    /* The writes of users and pipelines that `edits` asked for. */
     struct change_list by_others; /* What other users changed during the session, in log order. */
     struct object_map by_users, by_accounts; /* Objects that they wrote, apart from the status. */
     struct object_map last;
@@ -43,7 +44,8 @@ struct rollback_history {
     uint64_t target;             /* The revision of the target state, during a read. */
 };
 
-/* Who has written an object since the target state. */
+/* Who has written an object since the target state. A ServiceAccount that uses a known client, as a
+ * pipeline does, counts as a user. */
 struct rollback_authors {
     bool has_user, has_account;
 };
@@ -54,6 +56,11 @@ void rollback_history_deinit(struct rollback_history *history);
  * knows of no authors. */
 struct rollback_authors rollback_history_authors(
     struct rollback_history *history, const struct object *object);
+
+/* The next write of that object by a user, other than a rollback; NULL if there is none. `cursor`
+ * starts at 0. */
+const struct change *rollback_history_next_edit(
+    struct rollback_history *history, const struct object *object, uint32_t *cursor);
 
 /* The last version of `then`, from just before its deletion began; NULL if unknown. */
 const struct object *rollback_history_last(
@@ -86,6 +93,9 @@ void rollback_history_add_author(
     struct rollback_history *history, struct bytes key, enum authorship author);
 void rollback_history_add_change(struct rollback_history *history, const struct object *before,
     const struct object *after, struct bytes program);
+
+/* Record a user's write, if a pending lookup needs it. ERR_TOO_MANY. */
+MUST_USE enum err rollback_history_add_edit(struct rollback_history *history, struct change change);
 
 /* Add what the pending lookups need from the revisions after `after`, up to `to`. Errors as
  * past_changes(). */
