@@ -94,6 +94,28 @@ spec:
       annotations: {checksum/config: "{{ toJson .Values.config | sha256sum }}"}
     spec: {containers: [{name: main, image: "test.example/web:1"}]}
 """
+SHARDS = """
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  replicas: {{ .Values.shards }}
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec: {containers: [{name: main, image: "test.example/db:1"}]}
+  volumeClaimTemplates:
+  - metadata: {name: data}
+    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+"""
+FROZEN = """
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: frozen}
+immutable: {{ ne .Values.disk "" }}
+data: {build: "{{ .Values.build }}"}
+"""
 COMMAND = re.compile(r"^  (fix|suspend|undo|then): +(.*)$", re.MULTILINE)
 SELF_HEAL = {"automated": {"selfHeal": True, "prune": True}}
 
@@ -381,6 +403,44 @@ def adopted_claim(team):
         team.printed("(correct the values)")
 
 
+def expect_loss_of_shard(team):
+    """There is no fix, and Helm shows that there must be none."""
+    claim = team.key("PersistentVolumeClaim", "data-db-1")
+    team.wait(team.key("StatefulSet", "db"), lambda one: one["status"].get("readyReplicas") == 2)
+    team.mark(claim)
+    yield
+    expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
+    team.printed("(would delete persistentvolumeclaim/data-db-1)")
+    team.run("helm rollback shop 1 --force-conflicts -n " + team.name)
+    team.wait(claim, lambda one: one is None)
+
+
+def set_scaled_by_the_release(team):
+    (team.chart / "templates/db.yaml").write_text(SHARDS)
+    team.upgrade(1, flags="--set shards=1")
+    team.upgrade(2, "ssd", "--set shards=2")
+    yield from expect_loss_of_shard(team)
+
+
+def set_scaled_by_hand(team):
+    (team.chart / "templates/db.yaml").write_text(SHARDS)
+    team.upgrade(1, flags="--set shards=1")
+    team.upgrade(2, "ssd", "--set shards=1")
+    team.run("kubectl scale statefulset db --replicas 2 -n " + team.name)
+    yield from expect_loss_of_shard(team)
+
+
+def immutable_settings(team):
+    (team.chart / "templates/frozen.yaml").write_text(FROZEN)
+    team.upgrade(1)
+    team.upgrade(2, "ssd")
+    yield
+    expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
+    team.printed("(of configmap/frozen cannot be changed back)")
+    code, output = team.cluster.run("helm rollback shop 1 -n " + team.name)
+    expect(code != 0 and "immutable" in output, "Helm fails: " + output)
+
+
 def worker_of_a_failed_revision(team):
     """Revision 2 fails, because its claim stays pending. Helm would return to revision 1."""
     team.upgrade(1)
@@ -517,6 +577,33 @@ def argo_application_set(team):
     expect(team.await_sync() == "OutOfSync", "Argo CD has seen the undo")
 
 
+def argo_new_child(team):
+    """The faulty commit also adds an Application, which the revert would prune with its claim."""
+    child, claim = team.name + "-db", team.key("PersistentVolumeClaim", "data")
+    team.commit(1)
+    team.cluster.create(team.application, spec=team.spec(SELF_HEAL))
+    team.await_build(1)
+    folder = team.chart.with_name(child)
+    folder.mkdir()
+    (folder / "all.json").write_text(json.dumps({
+        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}))
+    (team.chart / "templates/child.yaml").write_text(json.dumps({
+        "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
+        "metadata": {"name": child, "namespace": "argocd",
+                     "finalizers": ["resources-finalizer.argocd.argoproj.io"]},
+        "spec": argo_cd.application_spec(folder.parent, team.name, child, syncPolicy=SELF_HEAL)}))
+    team.sync(2, "ssd")
+    team.create("Pod", "db", spec={
+        "containers": [{"name": "main", "image": "test.example/db:1"}],
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]})
+    team.wait(claim, lambda one: one and one["status"].get("phase") == "Bound")
+    team.mark(claim)
+    yield
+    expect("fix" not in dict(team.diagnose(team.argo_release())), "no fix")
+    team.printed("(would delete persistentvolumeclaim/data)")
+
+
 def argo_deleted_application(team):
     """A default mirror knows no author of a deletion."""
     team.commit(1)
@@ -534,15 +621,17 @@ def argo_deleted_application(team):
     team.printed("(cause: +application.*/%s -n argocd deleted)" % team.name)
     team.printed("(return only with its next sync)")
     team.follow("undo", commands["undo"])
+    team.await_sync()
     team.await_build(1)
 
 
 HELM = [two_bad_upgrades, failed_and_then_edited, pruned_revision, later_release_with_a_worker,
         undo_that_would_break, edit_by_hand, revert_by_name, helm_would_do_more, adopted_claim,
         worker_of_a_failed_revision, records_in_config_maps, revert_is_refused,
-        later_version_labels, overwritten_hotfix, hook_that_migrates, release_of_flux]
+        later_version_labels, overwritten_hotfix, hook_that_migrates, release_of_flux,
+        set_scaled_by_the_release, set_scaled_by_hand, immutable_settings]
 ARGO_CD = [argo_merged_commit, argo_parameter, argo_manual_sync, argo_application_set,
-           argo_deleted_application]
+           argo_deleted_application, argo_new_child]
 
 
 def main(reckon, *words):

@@ -305,6 +305,9 @@ void incidents_offer_fix(struct incident_search *search, const struct incident *
     if (undo->command.size > 0) {
         incidents_check_fix(search, cause, has_undo, &fixing.undo);
     }
+    if (undo->command.size > 0) {
+        incidents_evaluate_fix(search, cause, &fixing.undo);
+    }
     if (undo->command.size == 0) {
         SET_TEXT(tree, release, IncidentRelease.noFix, undo->note);
         return;

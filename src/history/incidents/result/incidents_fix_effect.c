@@ -205,11 +205,11 @@ static struct verdict judge(struct effect *effect)
     if (attempt == NULL) {
         return (struct verdict){0};
     }
-    /* Only the values of its record say to which revision it returned. */
+    /* One that succeeded may have returned to another revision. Only its record's values say. */
     return (struct verdict){
         text_format(arena, "helm rollback has already run as %.*s, and did not restore %.*s",
             TEXT_OF(release_format(attempt, RELEASE_SHORT, arena)), TEXT_OF(blamed)),
-        false};
+        attempt->result == RELEASE_FAILED};
 }
 
 void incidents_check_fix(struct incident_search *search, const struct incident_candidate *cause,

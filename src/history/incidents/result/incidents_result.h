@@ -9,6 +9,7 @@
 #include "history/rollback/rollback.h"
 
 #define INCIDENTS_RELEASE_MAX 256
+#define INCIDENTS_CHECKED_MAX 8 /* Ongoing incidents, and ended ones, that a query simulates. */
 
 /* Why a cause with `is_guess` has no undo. */
 #define INCIDENTS_GUESS_NOTE                                                                       \
@@ -61,6 +62,11 @@ void incidents_offer_fix(struct incident_search *search, const struct incident *
 void incidents_check_fix(struct incident_search *search, const struct incident_candidate *cause,
     bool has_undo, struct release_undo *undo);
 
+/* incidents_fix_plan.c: remove the tool's command if the API server would refuse it, or if a
+ * controller would then delete data or a workload, and note why. Resets `scratch`. */
+void incidents_evaluate_fix(struct incident_search *search, const struct incident_candidate *cause,
+    struct release_undo *undo);
+
 /* A warning if the release has run a hook, whose work no undo reverts; else empty. */
 struct bytes incidents_hook_warning(struct incident_search *search, const struct release *release);
 
@@ -107,6 +113,10 @@ struct incident_breakage {
  * means that this is not known. */
 MUST_USE enum err incidents_find_breakage(
     struct incident_search *search, const struct rollback *plan, struct incident_breakage *out);
+
+/* The same, and add the plan's consequences to it. */
+MUST_USE enum err incidents_predict(
+    struct incident_search *search, struct rollback *plan, struct incident_breakage *out);
 
 /* incidents_kubectl.c: an undo that restores a Node, or that stops a new workload without deleting
  * it. Null for other changes. */

@@ -16,8 +16,7 @@
 
 enum {
     PODS_MAX = 20,
-    CHECKED_MAX = 8, /* Ongoing incidents of a query, and ended ones, that get breakage checks. */
-    NEEDED_MAX = 4   /* Missing objects that are added to one undo. */
+    NEEDED_MAX = 4 /* Missing objects that are added to one undo. */
 };
 
 struct undo {
@@ -743,7 +742,7 @@ void incidents_offer_undo(struct incident_search *search, const struct incident 
     struct undo undo = {.search = search, .cause = cause, .failing = failing};
     struct doc change = tree_shallow(tree, &cause->item), offer = doc_null(), then = doc_null();
 
-    undo.is_checked = search->checks[failing->count > 0]++ < CHECKED_MAX;
+    undo.is_checked = search->checks[failing->count > 0]++ < INCIDENTS_CHECKED_MAX;
     if (incidents_kind(cause->key) != KIND_NODE) {
         offer = plan_undo(&undo, origin, item);
     } else if (cause->is_guess && cause->distance > DISTANCE_OWN) {

@@ -74,7 +74,8 @@ static void revert_commits(struct tree *tree, const struct release *release, str
         TEXT_OF(bad), TEXT_OF(good), TEXT_OF(paths.words), TEXT_OF(good), TEXT_OF(bad));
     undo->note = text_format(tree->arena,
         "run this at the top of a clean clone of %.*s, and push; it leaves changes outside the "
-        "application's paths, such as those of a shared Kustomize base",
+        "application's paths, such as those of a shared Kustomize base, and fails if there are no "
+        "others: then revert those",
         TEXT_OF(repository));
 }
 
@@ -374,6 +375,7 @@ void release_undo_flux(const struct release_undo_request *request, const struct 
         return;
     }
     undo->settings.prunes = tree_is_true(&spec, "prune");
+    undo->settings.recreates = tree_is_true(&spec, "force");
     add_path(tree, &paths, tree_text(&spec, "path"));
     revert_commits(tree, release, oldest->previous, release->version, paths, undo);
     if (undo->command.size > 0 && tree_is_true(&spec, "suspend")) {

@@ -40,28 +40,40 @@ static struct bytes without_long_value(struct bytes message)
                                                                       : message;
 }
 
+enum err rollback_replacement_issue(const struct rollback_source *source,
+    const struct schema_kind *kind, const struct doc *live, const struct doc *desired,
+    struct issue *out_issue)
+{
+    struct issues change, alone;
+    uint32_t at = 0;
+
+    issues_init(&change, source->arena);
+    issues_init(&alone, source->arena);
+    change.meter = alone.meter = source->meter;
+    schema_validate(kind, desired, live, &change);
+    if (change.count > 0) {
+        schema_validate(kind, desired, NULL, &alone);
+    }
+    TRY(change.err);
+    TRY(alone.err);
+    while (at < change.count && has_issue(&alone, &change.items[at])) {
+        at++;
+    }
+    *out_issue = at < change.count ? change.items[at] : (struct issue){0};
+    return ERR_OK;
+}
+
 enum err rollback_replacement_reason(struct rollback_planner *planner,
     const struct rollback_subject *subject, const struct doc *desired, struct bytes *out_why)
 {
-    struct issues change, alone;
+    struct issue issue;
 
-    *out_why = bytes_of(NULL, 0);
-    issues_init(&change, planner->source->arena);
-    issues_init(&alone, planner->source->arena);
-    change.meter = alone.meter = planner->source->meter;
-    schema_validate(subject->kind, desired, &subject->is, &change);
-    if (change.count > 0) {
-        schema_validate(subject->kind, desired, NULL, &alone);
-    }
-    for (uint32_t i = 0; i < change.count && out_why->size == 0; i++) {
-        if (!has_issue(&alone, &change.items[i])) {
-            *out_why =
-                text_format(planner->source->arena, "%.*s: %.*s", TEXT_OF(change.items[i].field),
-                    TEXT_OF(without_long_value(change.items[i].message)));
-        }
-    }
-    TRY(change.err);
-    return alone.err;
+    TRY(rollback_replacement_issue(planner->source, subject->kind, &subject->is, desired, &issue));
+    *out_why = issue.message.size == 0
+                   ? bytes_of(NULL, 0)
+                   : text_format(planner->source->arena, "%.*s: %.*s", TEXT_OF(issue.field),
+                         TEXT_OF(without_long_value(issue.message)));
+    return ERR_OK;
 }
 
 bool rollback_replacement_choose(struct rollback_planner *planner,

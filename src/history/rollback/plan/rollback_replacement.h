@@ -11,10 +11,17 @@
 
 #include "history/rollback/rollback.h"
 
+struct issue;
 struct rollback_planner;
 struct rollback_subject;
 
-/* Set `out_why` if `desired` is valid as a new object, but not as an update. */
+/* Find what makes `desired` valid as a new object, but not as an update of `live`. The message is
+ * empty if nothing does. Of `source`, only the arena and the meter are used. */
+MUST_USE enum err rollback_replacement_issue(const struct rollback_source *source,
+    const struct schema_kind *kind, const struct doc *live, const struct doc *desired,
+    struct issue *out_issue);
+
+/* The same as a text; empty if there is none. */
 MUST_USE enum err rollback_replacement_reason(struct rollback_planner *planner,
     const struct rollback_subject *subject, const struct doc *desired, struct bytes *out_why);
 

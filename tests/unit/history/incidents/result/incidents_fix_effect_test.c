@@ -5,6 +5,9 @@
 #include "unit/history/incidents/incidents_rig.h"
 
 #define MEMBER "meta.helm.sh/release-name: db, meta.helm.sh/release-namespace: data"
+#define OWNER                                                                                      \
+    "{apiVersion: a.example/v1, kind: Pool, name: db, controller: true, "                          \
+    "uid: 00000000-0000-4000-8000-000000000002}"
 
 static int number; /* Of Helm's last revision. */
 
@@ -148,6 +151,42 @@ TEST_WITH(a_rollback_that_did_not_help_is_not_offered_again, setup, teardown)
     expect_text(expect("data", change), "release.fix.note", "revision 3 is pending");
     end();
     expect_only_undo(expect("data", change), "has already run as helm/db@3");
+}
+
+TEST_WITH(a_rollback_that_failed_is_not_offered_even_without_an_undo, setup, teardown)
+{
+    uint64_t change;
+
+    install(MEMBER, "MODE: slow");
+    begin("pending-upgrade");
+    change = put_marked(MEMBER "}, ownerReferences: [" OWNER "], labels: {", "MODE: fsat");
+    end();
+    expect_text(fail_after(change), "release.fix.command", "helm rollback db 1 ");
+    begin("pending-rollback");
+    put_record(number, "failed");
+    expect_text(expect("data", change), "release.noFix", "has already run as helm/db@3");
+}
+
+static void put_set(int replicas)
+{
+    (void)put(KIND_STATEFUL_SET, "data", "shards",
+        FORMAT("{metadata: {annotations: {" MEMBER "}}, spec: {replicas: %d, "
+               "persistentVolumeClaimRetentionPolicy: {whenScaled: Delete}}, "
+               "status: {readyReplicas: %d}}",
+            replicas, replicas));
+}
+
+TEST_WITH(a_fix_that_may_delete_data_is_not_offered_without_a_simulation, setup, teardown)
+{
+    uint64_t change;
+
+    put_set(1);
+    install(MEMBER, "MODE: slow");
+    begin("pending-upgrade");
+    put_set(2);
+    change = put_marked(MEMBER, "MODE: fsat");
+    end();
+    expect_only_undo(fail_after(change), "could not tell");
 }
 
 TEST_WITH(a_rollback_that_did_the_damage_is_reverted, setup, teardown)
