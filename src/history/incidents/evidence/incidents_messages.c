@@ -91,6 +91,9 @@ void incidents_read_messages(struct incident_analysis *analysis)
     if (analysis->incident->end.revision == 0) {
         read_log(analysis);
     }
+    if (incidents_is_running(analysis)) { /* A termination message can be the end of the log. */
+        word_set_keep_errors(&analysis->words);
+    }
     word_set_remove_common(&analysis->words);
     word_set_remove(&analysis->words, analysis->namespace);
     word_set_remove(&analysis->words, analysis->report.container);

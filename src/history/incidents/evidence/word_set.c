@@ -59,19 +59,66 @@ static uint32_t find(const struct word_set *set, uint32_t hash)
     return at;
 }
 
-static void add(struct word_set *set, uint32_t hash)
+static void add(struct word_set *set, uint32_t hash, bool is_of_error)
 {
-    if (set->count < WORD_SET_MAX && find(set, hash) == set->count) {
-        set->hashes[set->count++] = hash;
+    const uint32_t at = find(set, hash);
+
+    if (at < set->count) {
+        set->is_of_error[at] |= is_of_error;
+    } else if (at < WORD_SET_MAX) {
+        set->hashes[set->count] = hash;
+        set->is_of_error[set->count++] = is_of_error;
     }
+}
+
+static void remove_at(struct word_set *set, uint32_t at)
+{
+    set->count--;
+    set->hashes[at] = set->hashes[set->count];
+    set->is_of_error[at] = set->is_of_error[set->count];
+}
+
+static bool has_at(struct bytes line, size_t at, const char *part)
+{
+    while (*part != '\0' && at < line.size && lower(line.base[at]) == (uint8_t)*part) {
+        at++;
+        part++;
+    }
+    return *part == '\0';
+}
+
+/* The parts match in any case, and also inside a word, as in "ValueError". */
+static bool reports_error(struct bytes line)
+{
+    static const char *const parts[] = {"abort", "already", "bad ", "caused by", "crit", "denied",
+        "emerg", "err:", "err]", "err ", "error", "exceed", "exception", "expected", "expired",
+        "fail", "fatal", "forbidden", "illegal", "invalid", "malformed", "mismatch", "missing",
+        "must ", "n't ", "no such", "not ", "nxdomain", "out of ", "panic", "refused", "reject",
+        "required", "timed out", "too ", "unable", "unauthori", "unavailable", "undefined",
+        "unknown", "unreachable", "unrecogni", "unsupported", "wrong"};
+
+    for (size_t at = 0; at < line.size; at++) {
+        for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+            if (has_at(line, at, parts[i])) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 void word_set_add(struct word_set *set, struct bytes text)
 {
+    struct bytes line;
     uint32_t hash;
 
-    for (size_t at = 0; next_word(text, &at, &hash);) {
-        add(set, hash);
+    text.size = text.size < TEXT_MAX ? text.size : TEXT_MAX;
+    while (set->count < WORD_SET_MAX && text_next(&text, '\n', &line)) {
+        const bool is_error = reports_error(line);
+
+        for (size_t at = 0; next_word(line, &at, &hash);) {
+            add(set, hash, is_error);
+        }
     }
 }
 
@@ -83,7 +130,7 @@ void word_set_remove(struct word_set *set, struct bytes text)
         uint32_t found = find(set, hash);
 
         if (found < set->count) {
-            set->hashes[found] = set->hashes[--set->count];
+            remove_at(set, found);
         }
     }
 }
@@ -95,6 +142,15 @@ void word_set_remove_common(struct word_set *set)
                         "true false null none error fatal failed warn warning info debug notice "
                         "http https tcp get com org svc cluster local default name value key type "
                         "data file spec pod pods container code exit probe ready done etc bin"));
+}
+
+void word_set_keep_errors(struct word_set *set)
+{
+    for (uint32_t at = set->count; at-- > 0;) {
+        if (!set->is_of_error[at]) {
+            remove_at(set, at);
+        }
+    }
 }
 
 bool word_set_has_all(const struct word_set *set, struct bytes text)
@@ -125,8 +181,11 @@ struct bytes word_set_encode(const struct word_set *set, struct arena *arena)
 {
     char text[WORD_SET_MAX * DIGITS + 1] = "";
 
-    for (size_t i = 0; i < set->count; i++) {
-        (void)snprintf(text + i * DIGITS, DIGITS + 1, "%08x", (unsigned)set->hashes[i]);
+    for (size_t i = 0, at = 0; i < set->count; i++) {
+        if (set->is_of_error[i]) {
+            (void)snprintf(text + at, DIGITS + 1, "%08x", (unsigned)set->hashes[i]);
+            at += DIGITS;
+        }
     }
     return text_format(arena, "%s", text);
 }
@@ -142,7 +201,7 @@ bool word_set_add_encoded(struct word_set *set, struct bytes text)
         }
         hash = hash << 8 | byte;
         if ((at + 2) % DIGITS == 0) {
-            add(set, hash);
+            add(set, hash, true);
         }
     }
     return text.size % DIGITS == 0;

@@ -11,7 +11,8 @@ TEST(words_are_encoded_as_hashes)
 {
     struct word_set set = {0}, copy = {0};
 
-    word_set_add(&set, TEXT("a Foobar, --io-x 1.2."));
+    word_set_add(&set, TEXT("starting foobar\na Foobar, --io-x 1.2. ERROR"));
+    word_set_remove(&set, TEXT("error"));
     assert_true(text_is(word_set_encode(&set, yaml_doc_arena()), "bf9cf9688c88ca04e94218cc"));
     assert_true(word_set_add_encoded(&copy, word_set_encode(&set, yaml_doc_arena())));
     assert_true(word_set_has_all(&copy, TEXT("IO-X/foobar")));
@@ -31,12 +32,22 @@ TEST(only_uncommon_words_that_differ_are_shared)
     assert_false(word_set_has_any(&set, TEXT("mode=error"), TEXT("mode=fast")));
 }
 
+TEST(only_the_words_of_errors_are_kept)
+{
+    struct word_set set = {0};
+
+    word_set_add(&set, TEXT("api starting in frankfurt\nValueError: pool\ncan't open api"));
+    word_set_keep_errors(&set);
+    assert_true(word_set_has_all(&set, TEXT("pool open api")));
+    assert_false(word_set_has_any(&set, TEXT("starting frankfurt"), TEXT("")));
+}
+
 TEST(a_full_set_ignores_further_words)
 {
     struct word_set set = {0};
 
     for (int i = 0; i <= WORD_SET_MAX; i++) {
-        word_set_add(&set, text_format(yaml_doc_arena(), "word%d", i));
+        word_set_add(&set, text_format(yaml_doc_arena(), "error%d", i));
     }
     assert_int_equal(word_set_encode(&set, yaml_doc_arena()).size, 8 * WORD_SET_MAX);
 }
