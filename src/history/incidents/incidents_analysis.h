@@ -47,6 +47,7 @@ struct incident_analysis {
     struct incident *incident;
     struct incident_analysis *caller; /* If set, this workload is near the failing `caller`. */
     enum incident_distance distance;  /* From `caller`. */
+    bool is_client;   /* It calls `caller`, and shares no callee or volume with it. */
     uint64_t horizon; /* Changes after this revision came too late to cause the symptom. */
     /* The incident outlasted its original cause, so this second analysis also considers later
      * changes. */
@@ -97,6 +98,7 @@ struct incident_dependency {
     /* `concerns` evaluates the actual effect of each change, so the generic checks for reverted
      * changes are skipped. */
     bool is_evaluated;
+    bool is_of_client;  /* The object is a workload with `is_client`. */
     bool excludes_pods; /* Only the Node changes that incidents_walk_nodes() reports matter. */
     /* Optional filter for changes. May set `is_done` and the texts of `candidate`. */
     bool (*concerns)(struct incident_dependency *dependency, const struct past_change *change);

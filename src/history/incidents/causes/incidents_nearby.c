@@ -17,6 +17,7 @@ enum { OBJECTS_MAX = 96, TESTED_HOPS = 2 };
 struct place {
     enum incident_distance distance;
     const char *relation;
+    bool is_client;
 };
 
 struct sweep {
@@ -58,11 +59,13 @@ static bool shares_volume(const struct incident_analysis *peer, const struct doc
     return false;
 }
 
-/* Whether the workload uses the failing one, one of its callees, or a volume of theirs. */
+/* Whether the workload uses the failing one, one of its callees, or a volume of theirs. Sets
+ * `is_client`. */
 static bool is_peer(struct incident_analysis *peer)
 {
     const struct incident_analysis *analysis = peer->caller;
     struct incident_calls calls;
+    bool is_client = false;
 
     for (const struct incident_user *user = analysis->users; user != NULL; user = user->next) {
         if (shares_volume(peer, &user->spec)) {
@@ -73,11 +76,14 @@ static bool is_peer(struct incident_analysis *peer)
     for (uint32_t i = 0; i < calls.count; i++) {
         struct bytes key = calls.items[i].service;
 
-        if (doc_get(&analysis->callees, key) != NULL || incidents_serves(analysis, key)) {
+        if (incidents_serves(analysis, key)) {
+            is_client = true;
+        } else if (doc_get(&analysis->callees, key) != NULL) {
             return true;
         }
     }
-    return false;
+    peer->is_client = is_client;
+    return is_client;
 }
 
 static struct object *read_object(const struct sweep *sweep, struct bytes key)
@@ -115,7 +121,8 @@ static struct place place_workload(const struct sweep *sweep, struct bytes key, 
     }
     incidents_gather_other(&peer, analysis, object, NULL);
     if (is_peer(&peer)) {
-        return (struct place){DISTANCE_PEER, "a workload that uses the same Service or volume"};
+        return (struct place){
+            DISTANCE_PEER, "a workload that uses the same Service or volume", peer.is_client};
     }
     return (kind == KIND_JOB || kind == KIND_CRON_JOB || kind == KIND_DAEMON_SET) &&
                    place.distance < DISTANCE_UNRELATED
@@ -380,6 +387,7 @@ static bool on_key(void *data, struct bytes key)
         .after = sweep->after,
         .weigh = weigh,
         .data = sweep,
+        .is_of_client = sweep->place.is_client,
         .candidate = {.relation = sweep->place.relation,
             .reader = analysis->failed_ms == 0 ? analysis->holder : bytes_of(NULL, 0)}});
     return ++sweep->objects < OBJECTS_MAX;

@@ -304,6 +304,43 @@ bool change_risk_is_version(struct bytes path)
     return end > 0 && has_any(bytes_of(name.base + begin, end - begin), words);
 }
 
+bool change_risk_is_version_value(const struct doc *value)
+{
+    const struct bytes text = text_of(value);
+    const bool has_prefix = text_begins(text, "v");
+    size_t at = has_prefix;
+    unsigned dots = 0;
+
+    while (at < text.size && text_is_digit(text.base[at])) {
+        at++;
+        if (at + 1 < text.size && text.base[at] == '.' && text_is_digit(text.base[at + 1])) {
+            dots++;
+            at++;
+        }
+    }
+    return (dots == 2 || (has_prefix && dots == 1)) &&
+           (at == text.size || text.base[at] == '-' || text.base[at] == '+');
+}
+
+static bool is_wording(struct bytes text)
+{
+    static const char *const switches[] = {"true", "false", "yes", "no", "on", "off", "enabled",
+        "disabled", "always", "never", "none", "unlimited", NULL};
+
+    for (size_t i = 0; i < text.size; i++) {
+        if (!text_is_letter(text.base[i]) && text.base[i] != ' ') {
+            return false;
+        }
+    }
+    return text.size > 0 && !has_any(text, switches);
+}
+
+bool change_risk_is_wording(const struct diff_field *field)
+{
+    return !field->is_hidden && is_wording(text_of(field->before)) &&
+           is_wording(text_of(field->after));
+}
+
 struct bytes change_risk_name(struct bytes path)
 {
     const uint8_t *value =

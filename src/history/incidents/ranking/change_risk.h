@@ -38,6 +38,12 @@ int change_risk_mention(
 /* Whether the field holds an image or a version, which most programs log whenever they start. */
 bool change_risk_is_version(struct bytes path);
 
+/* Whether a value has the form of a version, such as "v1.4" or "1.4.2-rc1". It may be NULL. */
+bool change_risk_is_version_value(const struct doc *value);
+
+/* Whether the field changes from one word to another, neither of which is a number or a switch. */
+bool change_risk_is_wording(const struct diff_field *field);
+
 /* The last name in a field's path, or the variable whose value it is. */
 struct bytes change_risk_name(struct bytes path);
 

@@ -146,7 +146,8 @@ static int find_mention(struct incident_dependency *dependency, const struct pas
     int mention;
 
     if (top->words.count == 0 ||
-        (field != NULL && incidents_is_running(top) && change_risk_is_version(field->path)) ||
+        (field != NULL && incidents_is_running(top) &&
+            (change_risk_is_version(field->path) || change_risk_is_version_value(field->after))) ||
         !incidents_may_read(search, change->key,
             change->before != NULL ? object_revision(change->before) : change->revision)) {
         return 0;
@@ -191,6 +192,13 @@ static void weigh_field(struct incident_dependency *dependency, const struct pas
     if (weight == WEIGHT_PLAUSIBLE && dependency->risk <= RISK_COSMETIC &&
         candidate.mention < MENTION_VALUE && incidents_is_running(analysis) &&
         !analysis->has_ready_pod) {
+        weight = WEIGHT_RELATED;
+    }
+    /* A client reaches its server only through its requests. Their number and size follow from
+     * quantities, switches, addresses and code, so time alone blames no other setting. */
+    if ((analysis->is_client || dependency->is_of_client) && weight == WEIGHT_PLAUSIBLE &&
+        field != NULL && dependency->risk <= RISK_MEDIUM && candidate.mention == 0 &&
+        change_risk_is_wording(field) && !change_risk_is_version(field->path)) {
         weight = WEIGHT_RELATED;
     }
     if (analysis->caller != NULL) {

@@ -44,6 +44,38 @@ TEST_WITH(a_new_caller_is_not_scaled_to_zero, setup, teardown)
     (void)expect_no_undo(change);
 }
 
+/* The client restarts with the setting, and then its server fails. */
+static uint64_t reconfigure_client(const char *before, const char *after)
+{
+    static struct app client;
+    uint64_t change;
+
+    client = (struct app){"shop", "client", "env: [{name: WEB, value: 'web:80'}]", ""};
+    run(&client, FORMAT("env: [{name: WEB, value: 'web:80'}, {name: STYLE, value: %s}]", before));
+    wait_s(3600);
+    change = deploy(
+        &client, FORMAT("env: [{name: WEB, value: 'web:80'}, {name: STYLE, value: %s}]", after));
+    replace_pod(&client, true);
+    set_ready(&web, false);
+    return change;
+}
+
+TEST_WITH(time_alone_blames_no_wording_of_a_client, setup, teardown)
+{
+    (void)reconfigure_client("summer", "winter");
+    (void)expect("shop", 0);
+}
+
+TEST_WITH(a_quantity_of_a_client_is_blamed, setup, teardown)
+{
+    (void)expect("shop", reconfigure_client("'10'", "'500'"));
+}
+
+TEST_WITH(a_switch_of_a_client_is_blamed, setup, teardown)
+{
+    (void)expect("shop", reconfigure_client("enabled", "disabled"));
+}
+
 TEST_WITH(a_new_job_is_not_deleted, setup, teardown)
 {
     (void)expect_no_undo(put_peer(KIND_JOB, "", "parallelism: 1"));

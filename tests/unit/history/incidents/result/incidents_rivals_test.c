@@ -112,6 +112,32 @@ TEST_WITH(nor_does_the_version_in_a_setting, setup_db, teardown)
     expect_text(diagnose("db 1.1 starting"), "explanation", "it concerns the workload itself\"");
 }
 
+static void edit_and_set(const char *name, const char *before, const char *after)
+{
+    const char *values[] = {before, after};
+
+    for (size_t i = 0; i < 2; i++) {
+        (void)put_settings(&db, i == 0 ? "POOL: '10'" : "POOL: '20'");
+        wait_s(20);
+        (void)deploy(&db, FORMAT("env: [{name: %s, value: '%s'}]", name, values[i]));
+        (i == 0 ? work : crash)();
+    }
+}
+
+TEST_WITH(nor_does_a_start_up_line, setup_db, teardown)
+{
+    edit_and_set("REGION", "west", "frankfurt");
+    expect_text(diagnose("db frankfurt starting\nSegmentation fault"), "confidence", "possible");
+    expect_text(diagnose("db frankfurt starting"), "confidence", "possible");
+    expect_text(diagnose("unknown region frankfurt"), "confidence", "likely");
+}
+
+TEST_WITH(nor_does_a_version_under_any_name, setup_db, teardown)
+{
+    edit_and_set("GIT_REF", "v1.4.1", "v1.4.2");
+    expect_text(diagnose("fatal: db v1.4.2 has crashed"), "confidence", "possible");
+}
+
 TEST_WITH(the_undo_of_both_would_revert_a_third_change, setup_db, teardown)
 {
     (void)put_settings(&db, "MODE: fast, POOL_SIZE: 20x");
