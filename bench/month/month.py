@@ -176,10 +176,13 @@ class Benchmark:
         path.unlink()
 
     def copy(self) -> None:
-        first = self.first + 100  # The backup starts a little later than the log.
+        # The backup starts a little later than the log, and the server goes on writing after it.
+        first, last = self.first + 100, self.first + self.options.changes
+        bounded = {name: (method, f"{path}&to={last}", body)
+                   for name, (method, path, body) in reports(first).items()}
         read_only_copy.measure(self, RECKON, lambda dice: questions(
-            "team-%03d" % dice.randrange(NAMESPACES), first,
-            first + dice.randrange(1, self.options.changes - 100)), reports(first))
+            "team-%03d" % dice.randrange(NAMESPACES), first, dice.randrange(first + 1, last)),
+            bounded)
 
     def has_value(self, value: str) -> bool:
         return subprocess.run(["grep", "-rqF", value, self.data], check=False).returncode == 0

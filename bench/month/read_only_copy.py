@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares a read-only copy with the server from whose backup it was made (README.md)."""
 
+import json
 import os
 import pathlib
 import random
@@ -53,7 +54,9 @@ def measure(benchmark: Any, reckon: str, questions: Callable[[random.Random], Re
     folder, changes, dice = benchmark.folder, benchmark.options.changes, random.Random(1)
     backup, copy, kubeconfig = folder / "backup", folder / "copy", folder / "copy.kubeconfig"
     key, public = benchmark.data + "/pki/ca.key", folder / "cluster.pub"
-    archive_size = pathlib.Path(benchmark.data, "archive").stat().st_size
+    archive_size = json.loads(subprocess.check_output(
+        [reckon, "log", "stat", "--offline", "--json", "--data", benchmark.data]
+    ))["archiveUsedBytes"]
     with benchmark.serving("--backup-to", str(backup)) as server:
         goal = server.group.status(1)["appliedIndex"]
         while server.group.status(1)["backupIndex"] < goal or not any(backup.glob("snapshot_*")):

@@ -555,10 +555,9 @@ static void advance(struct up *up)
 
 static enum err write_record(struct up *up, struct error *error)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
+    AUTO(buffer_deinit) struct buffer text = {.size_max = UP_RECORD_TEXT_MAX};
     enum err err;
 
-    buffer_init(&text, UP_RECORD_TEXT_MAX);
     err = up_record_encode(&up->record, &text);
     return err == ERR_OK
                ? data_dir_write(up->env, up->dir, DATA_FILE_UP_RECORD, buffer_bytes(&text), error)

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Puts the Merkle hashes that accompany a snapshot into an archive. */
-#include "cli/recovery/backup_source.h"
-
 #include <stdio.h>
 
 #include "base/try.h"
+#include "cli/recovery/backup_source.h"
 #include "log/archive_lmdb.h"
 #include "server/backup/backup_hashes.h"
 

@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Turns the redactions that a log lacks into the bodies of entries. */
-#include "server/backup/backup_redactions.h"
-
 #include <stdlib.h>
 
 #include "base/auto.h"
 #include "base/try.h"
 #include "log/purge.h"
+#include "server/backup/backup_redactions.h"
 
 enum { BATCH_SIZE = ENTRY_BODY_MAX / 4 };
 

@@ -91,21 +91,27 @@ static bool may_be_elsewhere(enum err err)
 /* Only a part's own log can tell whether it has a release. */
 static enum err ask_each(struct copy_run *run, struct doc *out_result, struct error *error)
 {
-    enum err err = ERR_NOT_FOUND;
+    enum err newest = ERR_OK;
 
-    for (size_t i = run->copy->count; i-- > 0 && may_be_elsewhere(err);) {
+    for (size_t i = run->copy->count; i-- > 0;) {
         struct doc omissions = doc_array();
         struct error failure = {0};
+        enum err err;
 
         if (run->question->request.to.size == 0 && run->question->request.release.size == 0) {
             add_end(run, i, &omissions);
         }
         err = ask_part(run, i, run->question, &omissions, out_result, &failure);
-        if (i + 1 == run->copy->count || !may_be_elsewhere(err)) {
+        if (!may_be_elsewhere(err)) {
             *error = failure;
+            return err;
+        }
+        if (newest == ERR_OK) {
+            *error = failure;
+            newest = err;
         }
     }
-    return err == ERR_OK || error->code == ERR_OK ? err : error->code;
+    return newest;
 }
 
 /* -- Queries that one part answers ------------------------------------------------------------- */
@@ -280,7 +286,8 @@ static enum err ask_all(struct copy_run *run, struct doc *out_result, struct err
         }
     }
     *out_result = result;
-    return outcome != ERR_OK ? outcome : run->tree.err;
+    TRY(outcome);
+    return run->tree.err;
 }
 
 /* -- The period -------------------------------------------------------------------------------- */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/copy/copy_create.h"
 
+#include "base/try.h"
 #include "support/golden_backup.h"
 #include "unit/server/copy/copy_rig.h"
 
@@ -27,13 +28,12 @@ static enum err create(const char *name, const char *since, const char *to)
         .data = dir,
         .period = since,
         .moment = to};
-    enum err err;
 
     history_copy_close(&rig.copy);
     (void)snprintf(dir, sizeof dir, "%s", copy_rig_path(&rig, name));
     rig.error = (struct error){0};
-    err = copy_create_run(rig.env, &arguments, &rig.error);
-    return err == ERR_OK ? history_copy_open(rig.env, dir, &rig.copy, &rig.error) : err;
+    TRY(copy_create_run(rig.env, &arguments, &rig.error));
+    return history_copy_open(rig.env, dir, &rig.copy, &rig.error);
 }
 
 TEST_WITH(an_extended_copy_has_the_checkpoints_of_a_new_one, setup, teardown)
