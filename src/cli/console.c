@@ -11,6 +11,7 @@
 #include "cli/output/shown_print.h"
 #include "server/authority.h"
 #include "server/config/key_file.h"
+#include "server/copy/history_copy.h"
 #include "server/data_dir.h"
 #include "server/join_record.h"
 
@@ -42,6 +43,10 @@ static enum err read_admin(struct console *console, const char *dir, struct erro
     *error = (struct error){0};
     err = data_dir_read(
         console->env, dir, DATA_FILE_SERVER_CERTIFICATE, &console->certificate, error);
+    if (err == ERR_NOT_FOUND && history_copy_exists(console->env, dir)) {
+        return error_set(error, err,
+            "%s is a read-only copy, which has no server: reckon log reads it with --offline", dir);
+    }
     if (err == ERR_NOT_FOUND) {
         return error_set(error, err,
             "%s is not a server's data directory: neither it nor its subdirectories server and "

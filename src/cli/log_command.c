@@ -5,11 +5,13 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/auto.h"
 #include "base/try.h"
 #include "cli/audit/audit_export.h"
 #include "cli/console_proof.h"
+#include "cli/copy/copy_verify.h"
 #include "cli/data_log.h"
 #include "cli/history/log/console_entries.h"
 #include "cli/history/log/console_log.h"
@@ -392,9 +394,8 @@ static struct bytes find_origin(
                : bytes_of(NULL, 0);
 }
 
-enum exit_code run_log_verify(const struct arguments *arguments)
+static enum exit_code verify_log(const struct arguments *arguments, const struct since_file *since)
 {
-    AUTO(since_file_deinit) struct since_file since = {0};
     AUTO(buffer_deinit) struct buffer note = {.size_max = NOTE_SIZE_MAX};
     struct error error = {0};
     struct log_verify verify = {0};
@@ -405,14 +406,10 @@ enum exit_code run_log_verify(const struct arguments *arguments)
         .data = &verify};
     enum exit_code code;
 
-    if (arguments->since != NULL) {
-        if (since_file_read(arguments->since, &since, &error) != ERR_OK) {
-            fprintf(stderr, "reckon log verify: %s\n", error.text);
-            return EXIT_CODE_FAILED;
-        }
-        verify.since = since.list;
-        verify.since_count = since.count;
-        verify.origin = find_origin(arguments, &since, &note);
+    if (since->count > 0) {
+        verify.since = since->list;
+        verify.since_count = since->count;
+        verify.origin = find_origin(arguments, since, &note);
     }
     progress_init(&walk.progress, "verifying", 0);
     code = walk_log(&walk);
@@ -450,6 +447,57 @@ enum exit_code run_log_verify(const struct arguments *arguments)
     (void)fflush(stdout);
     verify_prefix_warn(&verify);
     return arguments->decisions ? log_decisions_verify(arguments) : EXIT_CODE_OK;
+}
+
+/* Each part of a read-only copy is a log, with the checkpoints that belong to it. */
+static enum exit_code verify_parts(const struct arguments *arguments,
+    const struct history_copy *copy, const struct since_file *since)
+{
+    size_t *positions = calloc(since->count + 1, sizeof *positions);
+    struct checkpoint *list = calloc(since->count + 1, sizeof *list);
+    enum exit_code worst = positions != NULL && list != NULL ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+
+    for (size_t i = 0; worst == EXIT_CODE_OK && i < since->count; i++) {
+        positions[i] = copy_verify_find_part(copy, &since->list[i]);
+    }
+    for (size_t position = 0; worst == EXIT_CODE_OK && position < copy->count; position++) {
+        struct arguments part = *arguments;
+        struct since_file own = {.list = list};
+
+        for (size_t i = 0; i < since->count; i++) {
+            if (positions[i] == position) {
+                list[own.count++] = since->list[i];
+            }
+        }
+        part.data = copy->parts[position].dir;
+        printf("%s:\n", part.data);
+        (void)fflush(stdout);
+        worst = verify_log(&part, &own);
+    }
+    free(positions);
+    free(list);
+    return worst;
+}
+
+enum exit_code run_log_verify(const struct arguments *arguments)
+{
+    AUTO(since_file_deinit) struct since_file since = {0};
+    AUTO(env_posix_destroy) struct env *env = NULL;
+    AUTO(history_copy_close) struct history_copy *copy = NULL;
+    struct error error = {0};
+
+    if (arguments->since != NULL && since_file_read(arguments->since, &since, &error) != ERR_OK) {
+        fprintf(stderr, "reckon log verify: %s\n", error.text);
+        return EXIT_CODE_FAILED;
+    }
+    /* If a copy cannot be opened, the walk says why. */
+    if (arguments->offline && arguments->data != NULL &&
+        arguments->from + arguments->to + arguments->last == 0 &&
+        env_posix_create(&env) == ERR_OK &&
+        history_copy_open(env, arguments->data, &copy, &error) == ERR_OK && copy->count > 1) {
+        return verify_parts(arguments, copy, &since);
+    }
+    return verify_log(arguments, &since);
 }
 
 /* -- stat -------------------------------------------------------------------------------------- */

@@ -300,6 +300,7 @@ static enum err report_damage(struct archive *archive, struct error *error)
 struct opening {
     bool is_read_only;
     bool is_damaged; /* That is known: the end is not looked at. */
+    bool is_fixed;
     uint64_t map_size;
 };
 
@@ -324,7 +325,9 @@ static enum err open_archive(struct env *env, const char *dir, const struct open
         err = make_lock_file(archive);
     }
     if (err == ERR_OK) {
-        err = open_environment(archive, is_read_only ? MDB_RDONLY : 0, opening->map_size);
+        err = open_environment(archive,
+            (is_read_only ? MDB_RDONLY : 0) | (opening->is_fixed ? MDB_NOLOCK : 0),
+            opening->map_size);
     }
     if (err == ERR_OK) {
         err = is_read_only ? archive_lmdb_read(archive, open_tables, &is_read_only)
@@ -363,6 +366,15 @@ enum err archive_lmdb_open_damaged(
 {
     struct opening opening = {
         .is_read_only = true, .is_damaged = true, .map_size = ARCHIVE_LMDB_MAP_SIZE};
+
+    return open_archive(env, dir, &opening, out_archive, error);
+}
+
+enum err archive_lmdb_open_fixed(
+    struct env *env, const char *dir, struct archive **out_archive, struct error *error)
+{
+    struct opening opening = {
+        .is_read_only = true, .is_fixed = true, .map_size = ARCHIVE_LMDB_MAP_SIZE};
 
     return open_archive(env, dir, &opening, out_archive, error);
 }

@@ -25,6 +25,11 @@ MUST_USE enum err archive_lmdb_open(struct env *env, const char *dir, bool is_re
 MUST_USE enum err archive_lmdb_open_damaged(
     struct env *env, const char *dir, struct archive **out_archive, struct error *error);
 
+/* Read-only and without LMDB's lock file, so it needs no permission to write. The caller makes sure
+ * that nobody writes. */
+MUST_USE enum err archive_lmdb_open_fixed(
+    struct env *env, const char *dir, struct archive **out_archive, struct error *error);
+
 /* Called with the archive's path when an assertion in LMDB fails, which damage since the start can
  * cause. The process aborts if it returns. Set it before any archive is opened. */
 typedef void (*archive_lmdb_fault_fn)(const char *path);

@@ -14,10 +14,10 @@
 #include "server/authority.h"
 #include "server/proofs/prover.h"
 
-/* The redactions that later timelines pass to this one. */
 struct timeline {
     uint64_t id;
-    struct backup_redactions inherited;
+    struct copy_branch branch;
+    struct backup_redactions inherited; /* What later timelines pass to this one. */
 };
 
 struct creating {
@@ -30,6 +30,7 @@ struct creating {
     const struct when *to; /* NULL: the end of the backup. */
     struct timeline timelines[COPY_PARTS_MAX];
     size_t timelines_count;
+    bool is_used[COPY_PARTS_MAX + 1]; /* By number: a part has it, or had it when the run began. */
     struct error *error;
 };
 
@@ -120,22 +121,35 @@ static enum err take_directory(struct creating *creating)
 }
 
 /* A part that an interrupted run has only begun is planned again. */
-static enum err drop_empty_parts(struct creating *creating)
+static void drop_empty_parts(struct creating *creating)
 {
     struct copy_manifest *manifest = &creating->manifest;
-    char path[PATH_MAX];
     size_t kept = 0;
 
     for (size_t i = 0; i < manifest->count; i++) {
         if (manifest->parts[i].end.index != 0) {
+            creating->is_used[manifest->parts[i].number] = true;
             manifest->parts[kept++] = manifest->parts[i];
-            continue;
         }
-        TRY(copy_manifest_part_dir(
-            creating->arguments->data, &manifest->parts[i], path, creating->error));
-        TRY(data_dir_remove(creating->source.env, path, creating->error));
     }
     manifest->count = kept;
+}
+
+/* Remove the directories of parts that were replaced or only begun. */
+static enum err remove_unlisted(struct creating *creating)
+{
+    bool is_listed[COPY_PARTS_MAX + 1] = {false};
+    char path[PATH_MAX];
+
+    for (size_t i = 0; i < creating->manifest.count; i++) {
+        is_listed[creating->manifest.parts[i].number] = true;
+    }
+    for (uint64_t number = 1; number <= COPY_PARTS_MAX; number++) {
+        TRY(copy_manifest_part_dir(creating->arguments->data,
+            &(struct copy_record){.number = number}, path, creating->error));
+        TRY(is_listed[number] ? ERR_OK
+                              : data_dir_remove(creating->source.env, path, creating->error));
+    }
     return ERR_OK;
 }
 
@@ -160,7 +174,22 @@ static enum err load_manifest(struct creating *creating)
             "%s/" COPY_FILE_MANIFEST " is not signed with this backup's key: create a new copy",
             dir);
     }
-    return drop_empty_parts(creating);
+    drop_empty_parts(creating);
+    return ERR_OK;
+}
+
+static bool is_before_start(const struct copy_manifest *manifest, const struct when *since)
+{
+    const struct when *asked = &manifest->since;
+    const struct past_point *begin = &manifest->parts[0].begin;
+
+    if (asked->revision == 0 && asked->time_ms == 0) {
+        return false;
+    }
+    if (since->revision != 0) {
+        return since->revision < (asked->revision != 0 ? asked->revision : begin->revision);
+    }
+    return since->time_ms < (asked->revision == 0 ? asked->time_ms : begin->time_ms);
 }
 
 /* A copy keeps its start, so that a daily run can repeat a relative --since. */
@@ -181,10 +210,7 @@ static enum err read_period(struct creating *creating)
     }
     if (manifest->count == 0) {
         manifest->since = (struct when){.revision = since.revision, .time_ms = since.time_ms};
-    } else if (arguments->period != NULL &&
-               manifest->since.revision + manifest->since.time_ms != 0 &&
-               (since.revision != 0 ? since.revision < manifest->since.revision
-                                    : since.time_ms < manifest->since.time_ms)) {
+    } else if (arguments->period != NULL && is_before_start(manifest, &since)) {
         return error_set(creating->error, ERR_INVALID,
             "--since: %s starts later, and cannot grow backwards: create a new copy",
             arguments->data);
@@ -229,27 +255,35 @@ static enum err add_timeline(struct creating *creating, uint64_t id)
     return ERR_OK;
 }
 
-/* The restore with which a timeline begins; zeros if it has none, or the backup no longer says. */
-static struct backup_name find_branch(const struct creating *creating, uint64_t id)
+static struct copy_branch selected_branch(struct creating *creating)
 {
-    const struct backup_name *start =
-        backup_catalog_last(&creating->source.catalog, id, BACKUP_TIMELINE);
-
-    return start != NULL && start->link != 0 && start->link < id ? *start : (struct backup_name){0};
+    return find_timeline(creating, creating->source.timeline)->branch;
 }
 
-/* The newest part of the selected timeline that ends within `range`, or NULL. */
-static struct copy_record *find_part(struct creating *creating, const struct backup_range *range)
+/* The part of the selected timeline that ends within `range`, or NULL. If there are several, the
+ * backup has closed the gaps between them, and the oldest replaces the others. */
+static struct copy_record *find_part(
+    struct creating *creating, const struct backup_range *range, uint64_t *out_kept)
 {
-    for (size_t i = creating->manifest.count; i > 0; i--) {
-        struct copy_record *record = &creating->manifest.parts[i - 1];
+    struct copy_manifest *manifest = &creating->manifest;
+    struct copy_record *found = NULL;
+    size_t count = 0;
 
-        if (record->timeline == creating->source.timeline &&
-            record->end.index >= range->base.index && record->end.index <= range->end.index) {
-            return record;
+    for (size_t i = 0; i < manifest->count; i++) {
+        const struct copy_record record = manifest->parts[i];
+        const bool is_inside = record.timeline == creating->source.timeline &&
+                               record.end.index >= range->base.index &&
+                               record.end.index <= range->end.index;
+
+        if (is_inside && found != NULL) {
+            *out_kept = record.end.index;
+            continue;
         }
+        found = is_inside ? &manifest->parts[count] : found;
+        manifest->parts[count++] = record;
     }
-    return NULL;
+    manifest->count = count;
+    return found;
 }
 
 /* Without Merkle hashes, which no snapshot from before 0.7.0 has, a part gets no checkpoint. */
@@ -262,13 +296,13 @@ static bool has_hashes(const struct creating *creating, const struct backup_name
 }
 
 /* Start at the latest snapshot that precedes the period or the restore. */
-static struct copy_plan plan_range(const struct creating *creating, struct backup_range range)
+static struct copy_plan plan_range(struct creating *creating, struct backup_range range)
 {
     const struct backup_history *history = &creating->source.history;
-    const struct backup_name branch = find_branch(creating, creating->source.timeline);
+    const struct copy_branch branch = selected_branch(creating);
     struct copy_plan plan = {.range = range};
 
-    if (branch.timeline != 0 && range.base.index <= branch.index) {
+    if (branch.name.timeline != 0 && range.base.index <= branch.name.index) {
         plan.branch = branch;
     }
     for (size_t i = 0; i < history->snapshots_count; i++) {
@@ -276,7 +310,7 @@ static struct copy_plan plan_range(const struct creating *creating, struct backu
 
         if (name->index >= range.base.index && name->index <= range.end.index &&
             (has_hashes(creating, name) || !has_hashes(creating, &plan.range.base)) &&
-            (name->index <= plan.branch.index || !is_later(name, &creating->manifest.since))) {
+            (name->index <= plan.branch.name.index || !is_later(name, &creating->manifest.since))) {
             plan.range.base = *name;
         }
     }
@@ -287,7 +321,7 @@ static struct copy_plan plan_range(const struct creating *creating, struct backu
 static bool needs_part(struct creating *creating, const struct backup_range *range)
 {
     const struct copy_manifest *manifest = &creating->manifest;
-    const struct backup_name branch = find_branch(creating, creating->source.timeline);
+    const struct backup_name branch = selected_branch(creating).name;
     const struct backup_name *begin = range->base.index <= branch.index ? &branch : &range->base;
 
     for (size_t i = 0; i < manifest->count; i++) {
@@ -305,23 +339,23 @@ static bool needs_part(struct creating *creating, const struct backup_range *ran
 static enum err add_part(struct creating *creating, struct copy_record **out_record)
 {
     struct copy_manifest *manifest = &creating->manifest;
-    uint64_t number = 0;
+    uint64_t number = 1;
     size_t at = manifest->count;
 
-    if (at == COPY_PARTS_MAX) {
+    if (memchr(creating->is_used + 1, false, COPY_PARTS_MAX) == NULL) {
         return error_set(creating->error, ERR_TOO_MANY,
             "the period has more than %d gaps and restores: choose a shorter one", COPY_PARTS_MAX);
     }
-    for (size_t i = 0; i < manifest->count; i++) {
-        number = manifest->parts[i].number > number ? manifest->parts[i].number : number;
+    while (creating->is_used[number]) {
+        number++;
     }
+    creating->is_used[number] = true;
     for (; at > 0 && manifest->parts[at - 1].timeline > creating->source.timeline; at--) {
         manifest->parts[at] = manifest->parts[at - 1];
     }
     manifest->count++;
     *out_record = &manifest->parts[at];
-    **out_record =
-        (struct copy_record){.number = number + 1, .timeline = creating->source.timeline};
+    **out_record = (struct copy_record){.number = number, .timeline = creating->source.timeline};
     return ERR_OK;
 }
 
@@ -341,13 +375,15 @@ static enum err plan_timeline(struct creating *creating, uint64_t id, struct cop
 
     TRY(select_timeline(creating, id));
     while (backup_history_next(&creating->source.history, &range)) {
-        struct copy_record *record = find_part(creating, &range);
+        uint64_t kept = 0;
+        struct copy_record *record = find_part(creating, &range, &kept);
 
         if (record == NULL && needs_part(creating, &range)) {
             TRY(add_part(creating, &record));
         }
-        if (record != NULL && record->number <= COPY_PARTS_MAX) {
+        if (record != NULL) {
             plans[record->number] = plan_range(creating, range);
+            plans[record->number].kept = kept;
         }
     }
     if (range.has_gap && backup_source_report_gap(&creating->source, &range, &gap) != ERR_OK) {
@@ -368,7 +404,11 @@ static enum err plan(struct creating *creating, struct copy_plan *plans)
         TRY(add_timeline(creating, creating->manifest.parts[i].timeline));
     }
     for (size_t i = 0; i < creating->timelines_count; i++) {
-        TRY(plan_timeline(creating, creating->timelines[i].id, plans));
+        struct timeline *timeline = &creating->timelines[i];
+
+        TRY(copy_create_find_branch(&creating->source, timeline->id, i > 0 ? timeline[-1].id : 0,
+            &timeline->branch, creating->error));
+        TRY(plan_timeline(creating, timeline->id, plans));
     }
     return creating->manifest.count > 0
                ? ERR_OK
@@ -415,7 +455,7 @@ static enum err read_redactions(
 static enum err build_timeline(
     struct creating *creating, struct timeline *timeline, const struct copy_plan *plans)
 {
-    const struct backup_name branch = find_branch(creating, timeline->id);
+    const struct backup_name branch = timeline->branch.name;
     struct timeline *parent = find_timeline(creating, branch.link);
     bool is_newest = true;
 
@@ -424,7 +464,7 @@ static enum err build_timeline(
         struct copy_record *record = &creating->manifest.parts[i - 1];
 
         if (record->timeline == timeline->id) {
-            struct copy_plan plan = plans[record->number <= COPY_PARTS_MAX ? record->number : 0];
+            struct copy_plan plan = plans[record->number];
 
             plan.reads_later = is_newest;
             is_newest = false;
@@ -460,5 +500,6 @@ enum err copy_create_run(struct env *env, const struct arguments *arguments, str
     for (size_t i = creating->timelines_count; i > 0; i--) {
         TRY(build_timeline(creating, &creating->timelines[i - 1], plans));
     }
-    return ERR_OK;
+    TRY(copy_manifest_save(&creating->manifest, creating->key, env, arguments->data, error));
+    return remove_unlisted(creating);
 }

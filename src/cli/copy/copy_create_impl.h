@@ -12,12 +12,23 @@
 #include "cli/recovery/backup_source.h"
 #include "server/copy/history_copy.h"
 
+/* Where a timeline left its parent. Zeros: it has none, or the backup no longer says. */
+struct copy_branch {
+    struct backup_name name; /* As that of a timeline with a parent. */
+    bool reuses_revisions;   /* It was no restore, so both timelines have the next revisions. */
+};
+
 /* What a run does to a part. */
 struct copy_plan {
     struct backup_range range; /* Its end is zeroed if the backup has no more for this part. */
-    struct backup_name branch; /* The restore with which the part begins; zeros: none. */
+    struct copy_branch branch; /* With which the part begins. */
+    uint64_t kept;             /* It replaces a part that ended at this entry; or 0. */
     bool reads_later;          /* Search the rest of the timeline for redactions. */
 };
+
+/* `previous` is the timeline before this one, or 0 (copy_create_branch.c). */
+MUST_USE enum err copy_create_find_branch(struct backup_source *source, uint64_t timeline,
+    uint64_t previous, struct copy_branch *out_branch, struct error *error);
 
 /* The caller sets all fields. */
 struct copy_builder {

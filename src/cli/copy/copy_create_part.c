@@ -167,7 +167,7 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
 
     TRY(entry->entry.type == ENTRY_COMMAND ? entry_header_decode(entry->entry.header, &header)
                                            : ERR_OK);
-    if (to != NULL &&
+    if (to != NULL && entry->index > building->builder->plan.kept &&
         (to->revision != 0 ? entry->revision > to->revision : header.time_ms > to->time_ms)) {
         building->is_reached = true;
         return ERR_CANCELED;
@@ -319,8 +319,12 @@ static enum err find_start(struct building *building, uint64_t *out_index)
     const enum err err = since->revision != 0 || since->time_ms != 0
                              ? past_find(&building->log, since, &point)
                              : ERR_GONE;
-    const uint64_t branch = building->builder->plan.branch.index;
+    const uint64_t branch = building->builder->plan.branch.name.index;
 
+    if (building->is_reached &&
+        history_copy_is_after(&(struct copy_part){.record = building->record}, since)) {
+        return error_set(building->error, ERR_INVALID, "--to is before --since");
+    }
     TRY(err == ERR_GONE || err == ERR_NOT_FOUND ? ERR_OK : err);
     *out_index = point.index > branch ? point.index : branch;
     return ERR_OK;
@@ -354,21 +358,38 @@ static enum err trim(struct building *building)
     return archive_erasure_run(archive);
 }
 
+static enum err take_time(void *data, const struct archive_entry *entry)
+{
+    struct entry_header header;
+
+    if (entry->entry.type != ENTRY_COMMAND) {
+        return ERR_OK;
+    }
+    TRY(entry_header_decode(entry->entry.header, &header));
+    *(uint64_t *)data = header.time_ms;
+    return ERR_CANCELED;
+}
+
 static enum err find_begin(struct building *building)
 {
-    const struct backup_name *branch = &building->builder->plan.branch;
+    const struct copy_branch *branch = &building->builder->plan.branch;
     struct copy_record *record = building->record;
     struct past_point oldest;
+    enum err err;
 
     TRY(trim(building));
     TRY(past_oldest(&building->log, &oldest));
     record->begin = oldest;
-    if (branch->timeline != 0 && oldest.revision < branch->revision) {
-        record->restored = oldest.index <= branch->index ? oldest.revision : 0;
-        TRY(past_find(
-            &building->log, &(struct when){.revision = branch->revision}, &record->begin));
+    if (branch->name.timeline == 0 || oldest.revision >= branch->name.revision) {
+        return ERR_OK;
     }
-    return ERR_OK;
+    record->restored = oldest.index <= branch->name.index ? oldest.revision : 0;
+    if (!branch->reuses_revisions) {
+        return past_find(
+            &building->log, &(struct when){.revision = branch->name.revision}, &record->begin);
+    }
+    err = past_log_read(&building->log, branch->name.index + 1, take_time, &record->begin.time_ms);
+    return err == ERR_CANCELED ? ERR_OK : err;
 }
 
 static enum err find_end(struct building *building)
@@ -459,7 +480,7 @@ static enum err is_current(struct building *building, bool *out_is_current)
     char digest[COPY_DIGEST_SIZE];
 
     *out_is_current = false;
-    if (record->digest[0] == '\0' ||
+    if (record->digest[0] == '\0' || builder->plan.kept != 0 ||
         (builder->plan.range.end.index > record->end.index &&
             (to == NULL || history_copy_is_after(&(struct copy_part){.record = record}, to)))) {
         return ERR_OK;
@@ -494,6 +515,7 @@ enum err copy_builder_run(const struct copy_builder *builder, struct error *erro
     enum err err;
 
     TRY(copy_manifest_part_dir(builder->dir, builder->record, building.dir, error));
+    TRY(builder->record->digest[0] != '\0' ? check_files(&building) : ERR_OK);
     if (builder->record->end.index != 0) {
         TRY(copy_redactions_load(builder->redactions, building.env, building.dir, error));
     }
@@ -502,7 +524,6 @@ enum err copy_builder_run(const struct copy_builder *builder, struct error *erro
     if (is_done) {
         return ERR_OK;
     }
-    TRY(builder->record->digest[0] != '\0' ? check_files(&building) : ERR_OK);
     builder->record->digest[0] = '\0';
     TRY(save_manifest(&building));
     err = update(&building);

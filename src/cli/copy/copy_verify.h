@@ -7,6 +7,7 @@
 #ifndef CLI_COPY_COPY_VERIFY_H
 #define CLI_COPY_COPY_VERIFY_H
 
+#include "log/checkpoint.h"
 #include "server/copy/history_copy.h"
 
 /* Check the signatures, the hashes of all files, and each entry against its part's checkpoint.
@@ -14,5 +15,9 @@
  */
 MUST_USE enum err copy_verify_run(struct history_copy *copy, struct env *env,
     const struct note_key *key, uint64_t *out_entries, struct error *error);
+
+/* The position of the oldest part of an open copy that agrees with the checkpoint. If none does, it
+ * is the part that should. */
+size_t copy_verify_find_part(const struct history_copy *copy, const struct checkpoint *checkpoint);
 
 #endif

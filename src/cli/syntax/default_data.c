@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "cli/syntax/settings.h"
+#include "server/copy/history_copy.h"
 #include "server/data_dir.h"
 
 #define SERVER_FILE "pki/server.crt"
@@ -90,7 +91,8 @@ void default_data_find(struct env *env, const struct default_data_variables *var
 
     if (arguments->data != NULL) {
         parent = arguments->data;
-        needs_server = (uses_server_port || uses_api) && !has_file(env, parent, ".", SERVER_FILE);
+        needs_server = (uses_server_port || uses_api) && !has_file(env, parent, ".", SERVER_FILE) &&
+                       !history_copy_exists(env, parent);
     } else if (uses_server_port) {
         /* With any of these flags the cluster may be remote, so do not default to a local
          * server. */

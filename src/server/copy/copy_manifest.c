@@ -75,8 +75,8 @@ static bool decode_part(const struct doc *part, struct copy_record *record)
         .end = point_of(part, "end"),
         .restored = number_of(part, "restored"),
         .scanned = number_of(part, "scanned")};
-    return record->number != 0 && record->begin.time_ms <= TIMESTAMP_MS_MAX &&
-           record->end.time_ms <= TIMESTAMP_MS_MAX &&
+    return record->number != 0 && record->number <= COPY_PARTS_MAX &&
+           record->begin.time_ms <= TIMESTAMP_MS_MAX && record->end.time_ms <= TIMESTAMP_MS_MAX &&
            read_text(part, "erased", record->erased, sizeof record->erased) &&
            read_text(part, "checkpoint", record->checkpoint, sizeof record->checkpoint) &&
            read_text(part, "digest", record->digest, sizeof record->digest);

@@ -18,6 +18,7 @@ struct copy_run {
     struct tree tree;
     struct when from, to; /* Without a start, `from` is zeroed. */
     size_t first, last;   /* The parts that overlap the period. */
+    uint64_t page;        /* The revision at which the list continues in `last`; or 0. */
     bool starts_in_gap;   /* The period begins between the part `first` and the one before it. */
 };
 
@@ -160,7 +161,6 @@ static void narrow(
 {
     const struct copy_part *part = &run->copy->parts[position];
     const bool starts_in_gap = position == run->first && run->starts_in_gap;
-    uint64_t page = 0;
 
     if (starts_in_gap) {
         add_end(run, position - 1, omissions);
@@ -168,12 +168,18 @@ static void narrow(
     if (starts_in_gap || position > run->first) {
         request->from = revision_text(run, part->record->begin.revision);
     }
+    if (position == run->first && !starts_in_gap &&
+        run->from.revision > part->record->end.revision) {
+        request->from = revision_text(run, part->record->end.revision);
+    }
     if (position < run->last || history_copy_is_after(part, &run->to)) {
         add_end(run, position, omissions);
         request->to = bytes_of(NULL, 0);
     }
-    if (text_read_uint(request->continue_, &page) && page > part->record->end.revision) {
-        request->continue_ = bytes_of_string("start");
+    if (run->page != 0) {
+        request->continue_ = position == run->last && run->page <= part->record->end.revision
+                                 ? revision_text(run, run->page)
+                                 : bytes_of_string("start");
     }
 }
 
@@ -216,6 +222,9 @@ static void join(struct copy_run *run, const struct doc *newer, struct doc *olde
         SET_FIELD(tree, older, Report.to, *GET(newer, Report.to));
         return;
     }
+    if (!HAS(newer, HistoryResult.unknown)) {
+        (void)doc_object_remove(older, bytes_of_string(KEY_OF(HistoryResult.unknown)));
+    }
     if (GET_BOOL(newer, HistoryResult.erased)) {
         SET_FIELD(tree, older, HistoryResult.erased, doc_bool(true));
     }
@@ -227,25 +236,55 @@ static void join(struct copy_run *run, const struct doc *newer, struct doc *olde
     }
 }
 
+static void add_missing(struct tree *tree, struct doc *result, const struct doc *omissions)
+{
+    struct doc coverage = tree_shallow(tree, GET(result, CoveredResult.coverage));
+
+    SET_FIELD(tree, &coverage, Coverage.missing,
+        join_lists(tree, GET(result, CoveredResult.coverage.missing), omissions, true));
+    SET_FIELD(tree, &coverage, Coverage.complete, doc_bool(false));
+    SET_FIELD(tree, result, CoveredResult.coverage, coverage);
+}
+
+/* A token is a revision. If a later part has that revision too, "POSITION." precedes it. */
+static void set_token(struct copy_run *run, size_t position, uint64_t revision, struct doc *result)
+{
+    const bool is_ambiguous =
+        history_copy_find(run->copy, &(struct when){.revision = revision}) != position;
+
+    SET_FIELD(&run->tree, result, HistoryResult.continue_,
+        is_ambiguous ? tree_format(&run->tree, "%zu.%llu", position, (unsigned long long)revision)
+                     : doc_string(revision_text(run, revision)));
+}
+
 /* The list is full, and the part at `position` has more. */
 static void cut_at(struct copy_run *run, size_t position, struct doc *result)
 {
-    const struct history_request *request = &run->question->request;
-    struct doc coverage = tree_shallow(&run->tree, GET(result, CoveredResult.coverage));
-    struct doc missing =
-        join_lists(&run->tree, GET(result, CoveredResult.coverage.missing), NULL, false);
+    struct doc omissions = doc_array();
 
-    tree_append(&run->tree, &missing,
+    tree_append(&run->tree, &omissions,
         coverage_omission(&run->tree, "limit",
             text_format(run->tree.arena, "the list ends at its limit, after %u items",
                 GET_COUNT(result, HistoryResult.items))));
-    SET_FIELD(&run->tree, &coverage, Coverage.missing, missing);
-    SET_FIELD(&run->tree, &coverage, Coverage.complete, doc_bool(false));
-    SET_FIELD(&run->tree, result, CoveredResult.coverage, coverage);
+    add_missing(&run->tree, result, &omissions);
     SET_FIELD(&run->tree, result, HistoryResult.more, doc_bool(true));
-    if (request->group == HISTORY_GROUP_RELEASES) {
-        SET_FIELD(&run->tree, result, HistoryResult.continue_,
-            doc_string(revision_text(run, run->copy->parts[position].record->end.revision)));
+    if (run->question->request.group == HISTORY_GROUP_RELEASES) {
+        set_token(run, position, run->copy->parts[position].record->end.revision, result);
+    }
+}
+
+/* Make the answer of the part at `position` the joined one. `newer` may be NULL. */
+static void take_answer(
+    struct copy_run *run, size_t position, const struct doc *newer, struct doc *answer)
+{
+    uint64_t revision = 0;
+
+    if (newer != NULL) {
+        join(run, newer, answer);
+    }
+    if (text_read_uint(GET_TEXT(answer, HistoryResult.continue_), &revision) &&
+        revision > run->copy->parts[position].record->begin.revision) {
+        set_token(run, position, revision, answer);
     }
 }
 
@@ -274,12 +313,14 @@ static enum err ask_all(struct copy_run *run, struct doc *out_result, struct err
             outcome = err;
         }
         TRY(may_be_elsewhere(err) ? ERR_OK : err);
-        if (err == ERR_OK && is_full && GET_COUNT(&older, HistoryResult.items) > 0) {
+        if (err != ERR_OK && outcome == ERR_OK && skipped.count > 0) {
+            add_missing(&run->tree, &result, &skipped);
+            SET_FIELD(&run->tree, &result, Report.omitted,
+                join_lists(&run->tree, GET(&result, Report.omitted), &skipped, true));
+        } else if (err == ERR_OK && is_full && GET_COUNT(&older, HistoryResult.items) > 0) {
             cut_at(run, i, &result);
         } else if (err == ERR_OK) {
-            if (outcome == ERR_OK) {
-                join(run, &result, &older);
-            }
+            take_answer(run, i, outcome == ERR_OK ? &result : NULL, &older);
             result = older;
             outcome = ERR_OK;
             *error = (struct error){0};
@@ -292,6 +333,23 @@ static enum err ask_all(struct copy_run *run, struct doc *out_result, struct err
 
 /* -- The period -------------------------------------------------------------------------------- */
 
+static void find_page(struct copy_run *run)
+{
+    struct bytes rest = run->question->request.continue_, first = {0};
+    uint64_t position = 0;
+
+    if (text_read_uint(rest, &run->page)) {
+        position = history_copy_find(run->copy, &(struct when){.revision = run->page});
+    } else if (!text_next(&rest, '.', &first) || !text_read_uint(first, &position) ||
+               !text_read_uint(rest, &run->page)) {
+        run->page = 0;
+    }
+    if (run->page != 0 && position < run->last) {
+        run->last = position > run->first ? position : run->first;
+        run->to = (struct when){.time_ms = UINT64_MAX};
+    }
+}
+
 /* Returns false if the period is not made of revisions and times. */
 static bool find_period(struct copy_run *run)
 {
@@ -300,7 +358,6 @@ static bool find_period(struct copy_run *run)
     const struct bytes from = request->from.size == 0 && question->verb == QUERY_INCIDENTS
                                   ? bytes_of_string("-24h")
                                   : request->from;
-    struct when page = {0};
 
     run->to = (struct when){.revision = request->revision, .time_ms = run->now_ms};
     if (request->release.size > 0 ||
@@ -318,14 +375,7 @@ static bool find_period(struct copy_run *run)
         run->starts_in_gap = true;
     }
     run->first = run->first < run->last ? run->first : run->last;
-    if (text_read_uint(request->continue_, &page.revision) && page.revision != 0) {
-        const size_t position = history_copy_find(run->copy, &page);
-
-        if (position < run->last && position >= run->first) {
-            run->last = position;
-            run->to = (struct when){.time_ms = UINT64_MAX};
-        }
-    }
+    find_page(run);
     return true;
 }
 

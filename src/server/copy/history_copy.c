@@ -117,6 +117,10 @@ static enum err take_lock(
     }
     TRY(copy_manifest_path(dir, COPY_FILE_LOCK, path, error));
     err = env_file_open(env, path, ENV_FILE_READ_ONLY | ENV_FILE_LOCK_SHARED, &copy->lock, error);
+    if (err == ERR_NOT_FOUND) { /* Some tools drop empty files. A writer would have made it. */
+        *error = (struct error){0};
+        return ERR_OK;
+    }
     return err == ERR_BUSY ? error_set(error, err, "%s: reckon copy create is changing it", dir)
                            : err;
 }
@@ -150,7 +154,8 @@ enum err history_copy_list(
 {
     AUTO(history_copy_close) struct history_copy *copy = calloc(1, sizeof *copy);
     char parent[PATH_MAX];
-    const uint64_t selected = has_manifest(env, dir) ? 0 : split_part(dir, parent);
+    const uint64_t number = split_part(dir, parent);
+    const uint64_t selected = number != 0 && has_manifest(env, parent) ? number : 0;
     const char *root = selected != 0 ? parent : dir;
 
     if (copy == NULL) {
@@ -171,7 +176,7 @@ static enum err open_log(struct copy_part *part, struct env *env, struct error *
 
     backup_redactions_init(&redactions);
     part->log.ops = &archive_lmdb_ops;
-    TRY(part->log.ops->open(env, part->dir, true, &part->log.archive, error));
+    TRY(archive_lmdb_open_fixed(env, part->dir, &part->log.archive, error));
     TRY(load_effects(part, env, error));
     TRY(copy_redactions_load(&redactions, env, part->dir, error));
     return copy_redactions_attach(&redactions, part->record->end.time_ms, &part->tail, &part->log);
@@ -267,6 +272,11 @@ void history_copy_describe_end(
         (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE,
             "the backup had a gap, so the changes between %s, and %s, are missing", end,
             write_point(&next->begin, begin));
+    } else if (next->restored == next->begin.revision) {
+        (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE,
+            "the cluster went back to %s, and used the later revisions again. The copy has the "
+            "earlier history up to %s: select it by time. Any changes after that are missing",
+            write_point(&next->begin, begin), end);
     } else if (next->restored != 0) {
         (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE,
             "at %s, a restore put the cluster back to revision %" PRIu64

@@ -273,6 +273,17 @@ def check_refusals(cluster, copy, revision):
             expect(client.request("GET", CONFIGMAPS)[0] in (401, 403), "a foreign user is refused")
 
 
+def check_other_user(cluster):
+    """The user may only read, and the empty lock file was lost on the way."""
+    with tempfile.TemporaryDirectory() as folder:
+        shutil.copytree(cluster.copy, folder + "/copy", ignore=shutil.ignore_patterns("*lock"))
+        shutil.copy(cluster.public, folder)
+        program = shutil.copy(cluster.reckon, folder)
+        subprocess.run(["chmod", "-R", "a+rX", folder], check=True)
+        subprocess.run([program, "copy", "verify", "copy", "--key", "cluster.pub"], cwd=folder,
+                       user=65534, check=True, stdout=subprocess.DEVNULL)
+
+
 def tampering(cluster):
     cluster.begin()
     write(cluster, 1, "app", "first")
@@ -291,6 +302,11 @@ def tampering(cluster):
         path.unlink()
         cluster.verify(changed, code=1 if "manifest" in name else 4)
         shutil.rmtree(changed)
+    for name in "server", "part-1/copy.manifest":
+        pathlib.Path(cluster.copy, name).touch()
+        cluster.verify(code=4, says=name + " is not signed")
+        pathlib.Path(cluster.copy, name).unlink()
+    check_other_user(cluster)
     cluster.extend(copy=cluster.data(1), code=2, says="neither empty nor")
     cluster.extend("--since", "1h", "--to", "2h", copy=cluster.folder + "/new", code=2)
     cluster.extend("--to", "24h", copy=cluster.folder + "/new", code=1)
@@ -319,6 +335,8 @@ def period(cluster):
     expect(listed == [inside] and f"the oldest is revision {start}," in missing, (listed, missing))
     expect(not file_search.has_value(cluster.copy, hidden), "no earlier value")
     cluster.extend("--since", start - 1, code=2, says="cannot grow backwards")
+    cluster.extend("--since", "1h", code=2, says="cannot grow backwards")
+    cluster.extend("--since", "0s", "--to", start, copy=cluster.folder + "/new", code=1)
     cluster.extend()
     cluster.verify()
     with cluster.serving() as copy:
@@ -365,15 +383,17 @@ def gap(cluster):
     kept = cluster.status(1)["backupIndex"]
     cluster.ask(1, "DELETE", CONFIGMAPS + "/gone")
     lost = write(cluster, 1, "app", "lost")
+    cluster.ask(1, "POST", CRDS, definition(1))
     wait_until_shipped(cluster, 1)
     end = cluster.status(1)["backupIndex"]
     cluster.snapshot()
     later = [write(cluster, 1, "app", one) for one in ("later", "last")]
+    new = write(cluster, 1, "new", "only after the gap")
     wait_until_shipped(cluster, 1)
     cluster.kill(1)
     for last, _, path in cluster.files("log") + cluster.files("snapshot"):
         if kept < last <= end:
-            path.unlink()
+            shutil.move(path, cluster.folder)
     cluster.extend(says="(?s)part-1 .*part-2 .*had a gap")
     cluster.verify()
     listed, missing = cluster.listed("history", "configmap/app")
@@ -382,12 +402,20 @@ def gap(cluster):
     listed, missing = cluster.listed("history", "configmap/app", "--last", 2)
     expect(listed == later[::-1] and "limit" in missing, (listed, missing))
     expect(len(cluster.listed("history", "configmap/gone")[0]) == 1, "an object of one part")
+    expect(cluster.listed("history", "configmap/new")[0] == [new], "an object of the other")
+    expect("had a gap" in cluster.listed("audit", "changes", "things")[1], "a type of one part")
     cluster.query("diff", f"{first}..{later[0]}", code=1, says="had a gap")
     cluster.query("blame", "configmap/app", "--to", first, says="first")
     with cluster.serving() as copy:
         expect([value_at(copy, one) for one in (first, later[0])] == ["first", "later"], "/at")
         expect("had a gap" in value_at(copy, lost)[1], "a state in the gap is unknown")
         expect(read_pages(copy) == [later[1], later[0], first], "pages, as the web UI reads them")
+        expect(not copy.get(f"/record/history?from={lost - 1}&to={lost}")["items"], "in the gap")
+    for path in pathlib.Path(cluster.folder).glob("*_1-00000000_*"):
+        shutil.move(path, cluster.backup)
+    expect("part-2" not in cluster.extend().stdout, "the gap is closed")
+    cluster.verify()
+    expect(cluster.listed("history", "configmap/app")[0] == [*later[::-1], lost, first], "whole")
 
 
 def read_pages(client):
@@ -404,6 +432,8 @@ def restore(cluster):
     cluster.begin()
     leak = os.urandom(24).hex()
     revisions = [write(cluster, 1, "app", one) for one in (leak, "kept", "undone")]
+    undone = pathlib.Path(cluster.folder, "undone.txt")
+    undone.write_text(cluster.run(1, "log", "checkpoint").stdout)
     wait_until_shipped(cluster, 1)
     cluster.extend()
     cluster.kill(1)
@@ -425,15 +455,47 @@ def restore(cluster):
         listed, missing = cluster.listed("history", "configmap/app", copy=copy)
         expect(listed == revisions[::-1] and "a restore" in missing, (listed, missing))
         expect(not file_search.has_value(copy, leak), "a purge reaches the former timeline")
-    cluster.command("log", "verify", "--since", restored, "--offline", "--data", cluster.copy)
+    for saved in undone, restored:
+        cluster.command("log", "verify", "--since", saved, "--offline", "--data", cluster.copy,
+                        says="consistent with")
+    lines = undone.read_text().split("\n")
+    undone.write_text("\n".join([*lines[:2], "A" * 43 + "=", *lines[3:]]))
+    cluster.command("log", "verify", "--since", undone, "--offline", "--data", cluster.copy, code=4)
     with cluster.serving() as copy:
         expect([value_at(copy, one) for one in revisions[2:]] == ["undone", "restored"], "/at")
 
 
+def disk_rollback(cluster):
+    """The server gets its former disk back, and so uses revisions again."""
+    def restart(*command):
+        wait_until_shipped(cluster, 1)
+        cluster.kill(1)
+        subprocess.run(["sh", "-ec", *command], cwd=cluster.folder, check=True)
+        cluster.start(1)
+        wait_for("the API answers", lambda: cluster.ask(1, "GET", CONFIGMAPS)[0] == 200)
+
+    cluster.begin()
+    leak = os.urandom(24).hex()
+    revisions = [write(cluster, 1, "app", one) for one in (leak, "shared")]
+    restart("cp -a 1/data vm")
+    revisions += [write(cluster, 1, "app", one) for one in ("lost-1", "lost-2")]
+    restart("rm -r 1/data; mv vm 1/data")
+    revisions.append(write(cluster, 1, "app", "later"))
+    wait_for("a new timeline", lambda: list(pathlib.Path(cluster.backup).glob("snapshot_2-*")))
+    cluster.run(1, "log", "purge", "--revision", str(revisions[0]), "--yes")
+    wait_until_shipped(cluster, 1)
+    cluster.extend(says="used the later revisions again")
+    cluster.verify()
+    expect(not file_search.has_value(cluster.copy, leak), "a purge reaches the former timeline")
+    expect(cluster.listed("history", "configmap/app")[0] == revisions[::-1], "each change once")
+    with cluster.serving() as copy:
+        expect(read_pages(copy) == revisions[::-1], "also in pages")
+
+
 def main():
     enter()
-    for case in selection.chosen(
-            [same_answers, no_power, tampering, period, redaction, gap, restore], sys.argv[2:]):
+    for case in selection.chosen([same_answers, no_power, tampering, period, redaction, gap,
+                                  restore, disk_rollback], sys.argv[2:]):
         with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:
             case(cluster)
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The golden copy in a temporary directory, because reading it creates LMDB's lock files.
+ * The golden copy in a temporary directory, which a test may change.
  *
  * The ConfigMap default/app was written at the revisions 119 (purged), 120 and 121. A restore to
  * revision 120 began the second part, in which it was written at revision 4194431.
