@@ -190,13 +190,15 @@ static void on_node_changed(
     void *data, struct bytes key, const struct doc *before, const struct doc *now)
 {
     struct agent *agent = data;
-    struct bytes cidr = tree_text(doc_lookup(now, "spec"), "podCIDR");
+    struct bytes cidr;
 
     (void)key;
     (void)before;
+    now = node_look(agent->node, now) ? now : NULL;
+    agent_workers_set_displaced(agent, node_is_displaced(agent->node));
+    cidr = tree_text(doc_lookup(now, "spec"), "podCIDR");
     agent->options.volumes->source.node = now;
     attachments_look(agent->attachments, doc_lookup(now, "status"));
-    node_look(agent->node, now);
     agent->inventory.node = now;
     listening_ports_set_node(&agent->listening, now);
     stats_collector_look(agent->stats_collector, now);
@@ -279,7 +281,7 @@ static void begin(struct agent *agent)
     agent_isolation_begin(agent);
     if (agent->has_begun || !orphans_are_listed(agent->found_orphans) || !agent->is_network_ready ||
         agent->pods == NULL || !reflector_is_synced(agent->pods) ||
-        !cluster_dns_is_known(agent->names)) {
+        !cluster_dns_is_known(agent->names) || agent->is_displaced) {
         return;
     }
     agent->has_begun = true;

@@ -98,6 +98,7 @@ struct agent {
     bool is_routing;
     bool are_routes_due;
     bool are_nodes_due;                 /* The Service proxy has not received the latest routes. */
+    bool is_displaced;                  /* Another machine has the Node, and so its pods. */
     bool has_begun;                     /* The agent has started to manage pods. */
     char unready[AGENT_TEXT_MAX];       /* The last reason why the network is not ready. */
     char pod_cidrs[64];                 /* In the format of network.h. */
@@ -106,6 +107,9 @@ struct agent {
 
 /* Start a worker for the pod. `is_adopted` is as in pod_worker_start(). */
 void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopted);
+
+/* Remove all pods from this machine when it is displaced, and restart the agent when that ends. */
+void agent_workers_set_displaced(struct agent *agent, bool is_displaced);
 
 /* The pods of an earlier machine with this name still list addresses. Those are given out last. */
 void agent_workers_avoid_addresses(struct agent *agent);

@@ -12,8 +12,12 @@
 void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopted)
 {
     struct pod_worker *worker;
-    enum err err = pod_worker_create(&agent->shared, pod, &worker);
+    enum err err;
 
+    if (agent->is_displaced) {
+        return;
+    }
+    err = pod_worker_create(&agent->shared, pod, &worker);
     if (err == ERR_OK) {
         err = map_set(&agent->workers, bytes_of_string(pod_worker_uid(worker)), worker);
         if (err != ERR_OK) {
@@ -27,6 +31,23 @@ void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopt
     }
     orphans_hand_over(agent->found_orphans, worker);
     pod_worker_start(worker, is_adopted);
+}
+
+void agent_workers_set_displaced(struct agent *agent, bool is_displaced)
+{
+    struct bytes key;
+    void *worker;
+
+    if (is_displaced == agent->is_displaced) {
+        return;
+    }
+    agent->is_displaced = is_displaced;
+    for (uint32_t cursor = 0; is_displaced && map_next(&agent->workers, &cursor, &key, &worker);) {
+        pod_worker_vanish(worker);
+    }
+    if (!is_displaced && agent->options.on_outdated != NULL) {
+        agent->options.on_outdated(agent->options.data);
+    }
 }
 
 void agent_workers_avoid_addresses(struct agent *agent)

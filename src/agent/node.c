@@ -6,9 +6,11 @@
 
 #include "agent/confinement/child_health.h"
 #include "agent/node_doc.h"
+#include "agent/status/node_identity.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
 
 enum { KNOWN_MAX = 64 << 20, QUIET_CONFLICTS_MAX = 5 };
@@ -24,6 +26,7 @@ struct node {
     char uid[UID_MAX];
     uint64_t incarnation; /* Of the cluster when the Node was last seen. */
     bool is_registered;
+    bool is_displaced; /* Another machine has the Node. */
     bool is_ready;
     bool is_shutting_down, releases_pods;
     bool is_decided;    /* node_set_ready() was called. */
@@ -122,6 +125,53 @@ static void note_deletion(struct node *node)
     env_timer_start(node->status_timer, RETRY_MS, 0);
 }
 
+static bool was_ready(const struct doc *doc)
+{
+    return TEXT_IS(condition_find(doc, "Ready"), NodeCondition.status, "True");
+}
+
+static bool is_new_node(const struct node *node, const struct doc *doc)
+{
+    return !may_create(node) && !TEXT_IS(doc, Node.metadata.uid, node->uid);
+}
+
+/* An agent whose Node was replaced stays displaced. One that starts cannot tell that from a
+ * change of its own address and ID, so it only waits for the other machine to fail. */
+static bool check_displaced(struct node *node, const struct doc *doc)
+{
+    const bool has_new_uid = is_new_node(node, doc);
+    const bool was_displaced = node->is_displaced;
+    const struct bytes name = bytes_of_string(node->options.name);
+    const struct event_about about = {.kind = "Node", .name = name, .uid = name};
+    struct node_doc_facts facts;
+    char text[2 * TEXT_MAX];
+
+    if (was_displaced && !may_create(node)) {
+        return true;
+    }
+    fill_facts(node, &facts);
+    node->is_displaced = (has_new_uid || (may_create(node) && was_ready(doc))) &&
+                         node_identity_is_other(&facts, doc, has_new_uid);
+    if (!node->is_displaced) {
+        return false;
+    }
+    if (!was_displaced) {
+        snprintf(text, sizeof text,
+            "node %s now belongs to another machine, so the agent at %s starts no pods: "
+            "shut that machine down, or join it under another name",
+            node->options.name, node->options.address);
+        trace(TRACE_WARNING, "agent", "%s", text);
+        if (node->options.recorder != NULL) {
+            event_recorder_tell(
+                node->options.recorder, &about, true, "NodeNameInUse", bytes_of_string(text));
+        }
+    }
+    node->is_registered = false;
+    set_known(node, NULL);
+    env_timer_start(node->status_timer, has_new_uid ? NODE_STATUS_MS : NODE_RENEW_MS, 0);
+    return true;
+}
+
 /* -- Status ------------------------------------------------------------------------------------ */
 
 static void get_node(struct node *node);
@@ -135,7 +185,9 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
         note_deletion(node);
         return;
     }
-    node->conflicts = outcome->result == ERR_CONFLICT ? node->conflicts + 1 : 0;
+    /* Another UID is invalid. */
+    node->conflicts =
+        outcome->result == ERR_CONFLICT || outcome->result == ERR_INVALID ? node->conflicts + 1 : 0;
     if (node->conflicts > 0) {
         set_known(node, NULL);
     }
@@ -180,6 +232,8 @@ static void on_status_due(void *data)
     status = node_doc_status(&tree, &facts, &node->known);
     (void)tell_volumes(node, &tree, &status);
     metadata = node_doc_metadata(&tree, &facts, node->knows_children ? &children : NULL);
+    /* The update must fail on a new Node of this name. */
+    SET_FIELD(&tree, &metadata, ObjectMeta.uid, doc_text(node->uid));
     /* A cloud controller manager may be writing addresses at this moment. */
     if (HAS(&status, NodeStatus.addresses) && facts.flags != NULL &&
         facts.flags->has_cloud_provider) {
@@ -268,18 +322,6 @@ static void on_renew_due(void *data)
 
 static void register_node(struct node *node);
 
-static bool was_ready(const struct doc *doc)
-{
-    const struct doc *list = doc_lookup(doc, "status.conditions");
-
-    for (uint32_t i = 0; i < tree_count(list); i++) {
-        if (tree_is_word(tree_text(&list->elements[i], "type"), "Ready")) {
-            return tree_is_word(tree_text(&list->elements[i], "status"), "True");
-        }
-    }
-    return false;
-}
-
 static void warn_of_unset_labels(const struct node *node, const struct doc *doc)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = WORK_MAX};
@@ -331,6 +373,9 @@ static void on_known(void *data, const struct api_outcome *outcome)
     if (outcome->result != ERR_OK) {
         trace(TRACE_WARNING, "agent", "cannot register the node: %s", outcome->text);
         env_timer_start(node->status_timer, RETRY_MS, 0);
+        return;
+    }
+    if (check_displaced(node, outcome->doc)) {
         return;
     }
     snprintf(node->uid, sizeof node->uid, "%.*s", TEXT_OF(uid));
@@ -432,6 +477,11 @@ void node_set_shutting_down(struct node *node, bool releases_pods)
     node->releases_pods = releases_pods;
 }
 
+bool node_is_displaced(const struct node *node)
+{
+    return node->is_displaced;
+}
+
 bool node_is_reporting(const struct node *node)
 {
     return node->is_registered && (node->status_request != NULL || node->next_ms == 0);
@@ -471,7 +521,7 @@ void node_hurry(struct node *node)
     env_timer_start(node->status_timer, 0, 0);
 }
 
-void node_look(struct node *node, const struct doc *doc)
+bool node_look(struct node *node, const struct doc *doc)
 {
     const struct doc *status = doc_lookup(doc, "status");
     AUTO(arena_deinit) struct arena arena = {0};
@@ -479,9 +529,16 @@ void node_look(struct node *node, const struct doc *doc)
     struct doc wanted;
     struct tree tree;
 
-    if (doc == NULL) {
+    /* Only its status shows whose a new Node is. If none follows, registration takes the Node. */
+    if (doc == NULL || (is_new_node(node, doc) && GET_COUNT(doc, Node.status.addresses) == 0)) {
         note_deletion(node);
-        return;
+        return false;
+    }
+    if (check_displaced(node, doc)) {
+        return false;
+    }
+    if (node->uid[0] != '\0') {
+        snprintf(node->uid, sizeof node->uid, "%.*s", TEXT_OF(GET_TEXT(doc, Node.metadata.uid)));
     }
     node->incarnation = incarnation_of(node);
     set_known(node, doc);
@@ -491,7 +548,7 @@ void node_look(struct node *node, const struct doc *doc)
     wanted = node_doc_status(&tree, &facts, doc);
     if (tree.err != ERR_OK || !node->is_registered ||
         (!node_doc_differs(&wanted, status) && !tell_volumes(node, &tree, &wanted))) {
-        return;
+        return true;
     }
     if (node->status_request != NULL) {
         node->next_ms = node->next_ms < RETRY_MS ? node->next_ms : RETRY_MS;
@@ -499,6 +556,7 @@ void node_look(struct node *node, const struct doc *doc)
         node->is_resending = true;
         env_timer_start(node->status_timer, RETRY_MS, 0);
     }
+    return true;
 }
 
 /* -- Life -------------------------------------------------------------------------------------- */

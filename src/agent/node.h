@@ -61,6 +61,9 @@ void node_set_ready(struct node *node, bool is_ready, const char *text);
 /* Make the node not ready for good. With `releases_pods`, the cluster may replace its pods. */
 void node_set_shutting_down(struct node *node, bool releases_pods);
 
+/* Whether another machine has the Node. The agent then writes neither the status nor the Lease. */
+bool node_is_displaced(const struct node *node);
+
 /* Whether a change of the status is being sent, or is about to be. */
 bool node_is_reporting(const struct node *node);
 
@@ -77,7 +80,7 @@ void node_set_children(struct node *node, unsigned skipped_steps, const char *fa
 /* The pressure has changed: tell it at once. */
 void node_hurry(struct node *node);
 
-/* The Node as the API has it now; NULL: it has none. */
-void node_look(struct node *node, const struct doc *doc);
+/* The Node as the API has it now; NULL: it has none. Returns whether it is this machine's. */
+bool node_look(struct node *node, const struct doc *doc);
 
 #endif

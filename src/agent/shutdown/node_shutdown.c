@@ -53,8 +53,20 @@ static int64_t priority_above(const struct node_shutdown *shutdown, int64_t floo
     return lowest;
 }
 
-/* Whether a pod is left that the node controller may still delete. */
-static bool may_be_deleted(const struct node_shutdown *shutdown)
+static bool has_driver_volume(const struct pod_spec *spec)
+{
+    FOR_EACH (volume, GET(spec->pod, Pod.spec.volumes)) {
+        if (HAS(volume, Volume.persistentVolumeClaim) || HAS(volume, Volume.ephemeral) ||
+            HAS(volume, Volume.csi)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether a pod is left that the node controller may still delete. Before the last priority, only
+ * stopped pods with volumes count: the next priority may have the driver that unmounts them. */
+static bool may_be_deleted(const struct node_shutdown *shutdown, bool is_last)
 {
     const struct pod_worker *worker;
     uint32_t cursor = 0;
@@ -63,7 +75,8 @@ static bool may_be_deleted(const struct node_shutdown *shutdown)
         const struct pod_spec *spec = pod_worker_spec(worker);
 
         if (!spec->is_deleted && !pod_worker_life(worker)->is_over && !spec->is_finished &&
-            GET_COUNT(spec->pod, Pod.metadata.ownerReferences) > 0) {
+            GET_COUNT(spec->pod, Pod.metadata.ownerReferences) > 0 &&
+            (is_last || (pod_worker_life(worker)->is_shutting_down && has_driver_volume(spec)))) {
             return true;
         }
     }
@@ -135,6 +148,7 @@ static void on_timer_expired(void *data)
 {
     struct node_shutdown *shutdown = data;
     uint64_t now_ms = env_now_ms(shutdown->options.env);
+    int64_t next;
 
     if (is_waiting(shutdown)) {
         if (now_ms < shutdown->deadline_ms) {
@@ -148,10 +162,14 @@ static void on_timer_expired(void *data)
         shutdown->options.on_done(shutdown->options.data);
         return;
     }
-    shutdown->priority = priority_above(shutdown, shutdown->priority);
-    if (shutdown->priority != INT64_MAX) {
+    next = priority_above(shutdown, shutdown->priority);
+    if (now_ms < shutdown->deletions_end_ms && may_be_deleted(shutdown, next == INT64_MAX)) {
+        return;
+    }
+    shutdown->priority = next;
+    if (next != INT64_MAX) {
         stop_priority(shutdown, now_ms);
-    } else if (now_ms >= shutdown->deletions_end_ms || !may_be_deleted(shutdown)) {
+    } else {
         shutdown->is_reporting = true;
         shutdown->deadline_ms = now_ms + REPORT_MS;
     }

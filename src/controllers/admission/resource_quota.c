@@ -62,7 +62,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor resource_quota_reactor = {.name = "resourcequota-controller",
-    .version = 3,
+    .version = 4,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

@@ -60,7 +60,8 @@ struct pod_resources pod_resources_of_pod(
     if (pod_resources_read(GET(spec, PodSpec.resources), part, resource, &own)) {
         sum = (struct pod_resources){.amount = own, .is_any = true, .is_whole = true};
     }
-    if (sum.is_any && text.size > 0 && quantity_parse(text, &overhead) == ERR_OK) {
+    if ((sum.is_any || strcmp(part, "requests") == 0) && text.size > 0 &&
+        quantity_parse(text, &overhead) == ERR_OK) {
         sum.amount = quantity_add(&sum.amount, &overhead);
     }
     return sum;

@@ -25,7 +25,8 @@ struct pod_resources {
 struct pod_resources pod_resources_of_containers(
     const struct doc *spec, const char *part, const char *resource);
 
-/* Return the pod-level amount, or else the total of the containers, plus the pod's overhead. */
+/* Return the pod-level amount, or else the total of the containers, plus the pod's overhead.
+ * As in Kubernetes, the overhead is added to a missing request, but not to a missing limit. */
 struct pod_resources pod_resources_of_pod(
     const struct doc *spec, const char *part, const char *resource);
 

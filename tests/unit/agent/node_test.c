@@ -79,7 +79,7 @@ static void await_text(struct node *node, const char *path, const char *expected
     fail_msg("%s does not become %s", path, expected);
 }
 
-static struct node *register_node(void)
+static struct node *start_node(void)
 {
     static const struct host_facts host = {.cpu_millis = 1000, .architecture = "amd64"};
     static const struct pressure ease;
@@ -96,6 +96,13 @@ static struct node *register_node(void)
 
     registrations = 0;
     assert_int_equal(node_create(&options, &node), ERR_OK);
+    return node;
+}
+
+static struct node *register_node(void)
+{
+    struct node *node = start_node();
+
     posix_world_run_until(&rig.world, &registrations, 1);
     return node;
 }
@@ -231,9 +238,73 @@ static void a_node_that_shuts_down_does_not_become_ready_again(void **cmocka_sta
     node_destroy(&node);
 }
 
+static void change_node(const char *method, const char *target, const char *body)
+{
+    struct api_answer answer;
+
+    api_rig_request(&rig, method, target,
+        strcmp(method, "PATCH") == 0 ? "Content-Type: application/merge-patch+json\r\n"
+                                     : "Content-Type: application/json\r\n",
+        bytes_of_string(body), &answer);
+    assert_in_range(answer.code, 200, 201);
+    api_answer_deinit(&answer);
+}
+
+static void await_displaced(const struct node *node)
+{
+    for (int i = 0; i < 3000 && !node_is_displaced(node); i++) {
+        posix_world_run_for(&rig.world, 5);
+    }
+    assert_true(node_is_displaced(node));
+    assert_true(is_text(NULL, "status.addresses.0.address", "192.0.2.2"));
+}
+
+static const char other_machine[] =
+    "{\"metadata\":{\"name\":\"n1\"},\"status\":{\"nodeInfo\":{\"machineID\":\"other\"},"
+    "\"addresses\":[{\"type\":\"InternalIP\",\"address\":\"192.0.2.2\"}],"
+    "\"conditions\":[{\"type\":\"Ready\",\"status\":\"True\"}]}}";
+static const char no_heartbeat[] =
+    "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"Unknown\"}]}}";
+
+/* The agent has no watch here, as after a partition. */
+static void a_new_node_of_another_machine_is_left_alone(void **cmocka_state)
+{
+    struct node *node = register_node();
+
+    (void)cmocka_state;
+    await_text(NULL, "status.addresses.0.address", "192.0.2.1");
+    change_node("DELETE", NODE, "");
+    change_node("POST", "/api/v1/nodes", other_machine);
+    node_set_ready(node, true, "");
+    await_displaced(node);
+    change_node("PATCH", NODE "/status", no_heartbeat);
+    assert_true(is_text(node, "status.conditions.0.status", "Unknown"));
+    assert_true(node_is_displaced(node));
+    node_destroy(&node);
+}
+
+static void a_starting_agent_waits_while_another_machine_is_ready(void **cmocka_state)
+{
+    struct node *node;
+
+    (void)cmocka_state;
+    change_node("POST", "/api/v1/nodes", other_machine);
+    node = start_node();
+    await_displaced(node);
+    change_node("PATCH", NODE "/status", no_heartbeat);
+    node_hurry(node);
+    await_text(node, "status.addresses.0.address", "192.0.2.1");
+    assert_false(node_is_displaced(node));
+    node_destroy(&node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_new_node_of_another_machine_is_left_alone, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_starting_agent_waits_while_another_machine_is_ready, setup, teardown),
         cmocka_unit_test_setup_teardown(
             addresses_of_a_cloud_controller_survive_a_race, setup, teardown),
         cmocka_unit_test_setup_teardown(

@@ -138,6 +138,25 @@ TEST_WITH(a_higher_priority_waits_for_all_pods_of_a_lower_one, setup, teardown)
     posix_world_run_until(&rig.world, &rig.done, 1);
 }
 
+TEST_WITH(a_driver_waits_for_the_deletion_of_a_pod_with_a_claim, setup, teardown)
+{
+    struct pod_worker *low = add_pod(0, 30);
+    struct pod_worker *driver = add_pod(1, 30);
+
+    low->doc = wire_vector_json(
+        "{\"metadata\":{\"uid\":\"u\",\"name\":\"p\",\"namespace\":\"n\",\"ownerReferences\":[{}]},"
+        "\"spec\":{\"containers\":[{\"name\":\"c\"}],"
+        "\"volumes\":[{\"persistentVolumeClaim\":{\"claimName\":\"c\"}}]}}",
+        &rig.arena);
+    assert_int_equal(pod_spec_read(&low->doc, &low->spec), ERR_OK);
+    posix_world_run_until(&rig.world, &low->told, 1);
+    low->container.stage = CONTAINER_EXITED;
+    posix_world_run_for(&rig.world, 150);
+    assert_int_equal(driver->told, 0);
+    low->spec.is_deleted = true;
+    posix_world_run_until(&rig.world, &driver->told, 1);
+}
+
 TEST_WITH(a_long_grace_period_leaves_time_for_higher_priorities, setup, teardown)
 {
     struct pod_worker *low = add_pod(0, 86400);

@@ -83,4 +83,9 @@ TEST(the_pods_own_limits_win_and_its_overhead_is_added)
     sum = pod_resources_of_pod(&spec, "limits", "cpu");
     assert_int_equal(quantity_units(&sum.amount), 2);
     assert_false(sum.is_whole);
+    spec = wire_vector_json("{\"overhead\":{\"cpu\":\"1\"},\"containers\":[{}]}", &arena);
+    sum = pod_resources_of_pod(&spec, "requests", "cpu");
+    assert_int_equal(quantity_units(&sum.amount), 1);
+    sum = pod_resources_of_pod(&spec, "limits", "cpu");
+    assert_int_equal(quantity_units(&sum.amount), 0);
 }
