@@ -13,11 +13,20 @@ const WORDS_MAX = 256;
 const FRESH_MS = 30000;
 const TIMEOUT_MS = 3000;
 const WORD = /\w+(?:(?:-|(?<=\d)\.(?=\d))\w+)*/g;
+// The same parts as in word_set.c.
+const ERROR = new RegExp(
+  "abort|already|bad |caused by|crit|denied|emerg|err[:\\] ]|error|exceed|exception|expected|expired|fail|fatal|" +
+    "forbidden|illegal|invalid|malformed|mismatch|missing|must |n't |no such|not |nxdomain|out of |panic|refused|" +
+    "reject|required|timed out|too |unable|unauthori|unavailable|undefined|unknown|unreachable|unrecogni|" +
+    "unsupported|wrong",
+  "i",
+);
 
 const hash = (word) => [...word].reduce((sum, letter) => Math.imul(sum ^ letter.charCodeAt(0), 16777619) >>> 0, 2166136261);
 
 export function encode(text) {
-  const words = text.split("\n").reverse().flatMap((line) => line.slice(0, LINE_LENGTH_MAX).match(WORD) ?? []);
+  const lines = text.split("\n").reverse().map((line) => line.slice(0, LINE_LENGTH_MAX));
+  const words = lines.filter((line) => ERROR.test(line)).flatMap((line) => line.match(WORD) ?? []);
 
   return [...new Set(words.filter(({ length }) => length >= 3).map((word) => hash(word.toLowerCase())))]
     .slice(0, WORDS_MAX).map((number) => number.toString(16).padStart(8, "0")).join("");
