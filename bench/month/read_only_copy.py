@@ -8,6 +8,7 @@ import random
 import shutil
 import statistics
 import subprocess
+import threading
 import time
 from typing import Any, Callable, Dict, List, Tuple
 
@@ -29,6 +30,16 @@ def run(benchmark: Any, case: str, command: List[str]) -> None:
         process.returncode = os.waitstatus_to_exitcode(status)
     harness.expect(process.returncode == 0, command)
     benchmark.add(case, "peak memory", usage.ru_maxrss / 1024, "MiB")
+
+
+def memory_mib(pid: int, field: str) -> float:
+    status = pathlib.Path("/proc/%d/status" % pid).read_text()
+    return int(status.split(field + ":")[1].split()[0]) / 1024
+
+
+def sample_heap(pid: int, done: threading.Event, samples: List[float]) -> None:
+    while not done.wait(0.05):
+        samples.append(memory_mib(pid, "RssAnon"))
 
 
 def compare(benchmark: Any, clients: Dict[str, https.Client], rounds: List[Requests]) -> None:
@@ -70,16 +81,21 @@ def measure(benchmark: Any, reckon: str, questions: Callable[[random.Random], Re
         benchmark.add(name, "per change", value / changes, "bytes")
     process = daemon.start([reckon, "copy", "serve", str(copy), "--kubeconfig", str(kubeconfig)],
                            ready="^serving at ")
+    done = threading.Event()
+    heap: List[float] = []
+    sampler = threading.Thread(target=sample_heap, args=(process.pid, done, heap))
+    sampler.start()
     try:
         with benchmark.serving() as server, server.group.connect(timeout=600) as original, \
                 https.Client(7443, https.Kubeconfig(kubeconfig).context(), timeout=600) as client:
             rounds = [{name: one for name, one in questions(dice).items() if one[0] == "GET"}
                       for _ in range(benchmark.options.samples)]
             compare(benchmark, {"server": original, "copy": client}, rounds + [reports] * 3)
-        status = pathlib.Path("/proc/%d/status" % process.pid).read_text()
-        benchmark.add("copy serve", "peak memory",
-                      int(status.split("VmHWM:")[1].split()[0]) / 1024, "MiB")
+        benchmark.add("copy serve", "peak memory", memory_mib(process.pid, "VmHWM"), "MiB")
+        benchmark.add("copy serve", "peak without files", max(heap), "MiB")
     finally:
+        done.set()
+        sampler.join()
         process.terminate()
         process.wait()
     shutil.rmtree(backup)

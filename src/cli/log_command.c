@@ -455,12 +455,21 @@ static enum exit_code verify_parts(const struct arguments *arguments,
 {
     size_t *positions = calloc(since->count + 1, sizeof *positions);
     struct checkpoint *list = calloc(since->count + 1, sizeof *list);
-    enum exit_code worst = positions != NULL && list != NULL ? EXIT_CODE_OK : EXIT_CODE_FAILED;
+    enum exit_code worst = EXIT_CODE_OK;
+    size_t undone = 0;
 
-    for (size_t i = 0; worst == EXIT_CODE_OK && i < since->count; i++) {
-        positions[i] = copy_verify_find_part(copy, &since->list[i]);
+    if (positions == NULL || list == NULL) {
+        fprintf(stderr, "reckon log verify: out of memory\n");
+        free(positions);
+        free(list);
+        return EXIT_CODE_FAILED;
     }
-    for (size_t position = 0; worst == EXIT_CODE_OK && position < copy->count; position++) {
+    for (size_t i = 0; i < since->count; i++) {
+        positions[i] = copy_verify_find_part(copy, &since->list[i]);
+        undone += positions[i] == copy->count;
+    }
+    for (size_t position = 0; position < copy->count; position++) {
+        enum exit_code code;
         struct arguments part = *arguments;
         struct since_file own = {.list = list};
 
@@ -470,9 +479,20 @@ static enum exit_code verify_parts(const struct arguments *arguments,
             }
         }
         part.data = copy->parts[position].dir;
-        printf("%s:\n", part.data);
-        (void)fflush(stdout);
-        worst = verify_log(&part, &own);
+        if (copy->count > 1) {
+            printf("%s:\n", part.data);
+            (void)fflush(stdout);
+        }
+        code = verify_log(&part, &own);
+        worst = code > worst ? code : worst;
+    }
+    if (undone > 0) {
+        fprintf(stderr,
+            "reckon log verify: cannot check %zu of the checkpoints: they are from before a "
+            "restore, "
+            "and the copy starts after it\n",
+            undone);
+        worst = worst == EXIT_CODE_OK ? EXIT_CODE_FAILED : worst;
     }
     free(positions);
     free(list);
@@ -494,7 +514,7 @@ enum exit_code run_log_verify(const struct arguments *arguments)
     if (arguments->offline && arguments->data != NULL &&
         arguments->from + arguments->to + arguments->last == 0 &&
         env_posix_create(&env) == ERR_OK &&
-        history_copy_open(env, arguments->data, &copy, &error) == ERR_OK && copy->count > 1) {
+        history_copy_open(env, arguments->data, &copy, &error) == ERR_OK) {
         return verify_parts(arguments, copy, &since);
     }
     return verify_log(arguments, &since);

@@ -260,30 +260,43 @@ static struct copy_branch selected_branch(struct creating *creating)
     return find_timeline(creating, creating->source.timeline)->branch;
 }
 
-/* The part of the selected timeline that ends within `range`, or NULL. If there are several, the
- * backup has closed the gaps between them, and the oldest replaces the others. */
-static struct copy_record *find_part(
-    struct creating *creating, const struct backup_range *range, uint64_t *out_kept)
+/* Revisions may be used twice, so a revision is the start only in the copy's first timeline. */
+static struct when selected_since(const struct creating *creating)
 {
-    struct copy_manifest *manifest = &creating->manifest;
-    struct copy_record *found = NULL;
-    size_t count = 0;
+    const struct copy_manifest *manifest = &creating->manifest;
+    const bool has_begun =
+        manifest->count > 0 && manifest->parts[0].timeline < creating->source.timeline;
 
-    for (size_t i = 0; i < manifest->count; i++) {
-        const struct copy_record record = manifest->parts[i];
-        const bool is_inside = record.timeline == creating->source.timeline &&
-                               record.end.index >= range->base.index &&
-                               record.end.index <= range->end.index;
+    return has_begun && manifest->since.revision != 0 ? (struct when){0} : manifest->since;
+}
 
-        if (is_inside && found != NULL) {
-            *out_kept = record.end.index;
-            continue;
+/* The oldest part of the selected timeline that ends within `range`, or NULL. */
+static struct copy_record *find_part(struct creating *creating, const struct backup_range *range)
+{
+    for (size_t i = 0; i < creating->manifest.count; i++) {
+        struct copy_record *record = &creating->manifest.parts[i];
+
+        if (record->timeline == creating->source.timeline &&
+            record->end.index >= range->base.index && record->end.index <= range->end.index) {
+            return record;
         }
-        found = is_inside ? &manifest->parts[count] : found;
-        manifest->parts[count++] = record;
     }
-    manifest->count = count;
-    return found;
+    return NULL;
+}
+
+/* The backup may have closed a gap. The part replaces the later ones that the range covers, and
+ * stops where any other begins. */
+static void plan_join(
+    const struct copy_manifest *manifest, const struct copy_record *record, struct copy_plan *plan)
+{
+    for (const struct copy_record *next = record + 1;
+         next < manifest->parts + manifest->count && next->timeline == record->timeline; next++) {
+        if (next->end.index <= plan->range.end.index) {
+            plan->kept = next->end.index;
+        } else if (next->begin.index != 0 && next->begin.index < plan->range.end.index) {
+            plan->range.end.index = next->begin.index;
+        }
+    }
 }
 
 /* Without Merkle hashes, which no snapshot from before 0.7.0 has, a part gets no checkpoint. */
@@ -300,7 +313,7 @@ static struct copy_plan plan_range(struct creating *creating, struct backup_rang
 {
     const struct backup_history *history = &creating->source.history;
     const struct copy_branch branch = selected_branch(creating);
-    struct copy_plan plan = {.range = range};
+    struct copy_plan plan = {.range = range, .since = selected_since(creating)};
 
     if (branch.name.timeline != 0 && range.base.index <= branch.name.index) {
         plan.branch = branch;
@@ -310,7 +323,7 @@ static struct copy_plan plan_range(struct creating *creating, struct backup_rang
 
         if (name->index >= range.base.index && name->index <= range.end.index &&
             (has_hashes(creating, name) || !has_hashes(creating, &plan.range.base)) &&
-            (name->index <= plan.branch.name.index || !is_later(name, &creating->manifest.since))) {
+            (name->index <= plan.branch.name.index || !is_later(name, &plan.since))) {
             plan.range.base = *name;
         }
     }
@@ -322,6 +335,7 @@ static bool needs_part(struct creating *creating, const struct backup_range *ran
 {
     const struct copy_manifest *manifest = &creating->manifest;
     const struct backup_name branch = selected_branch(creating).name;
+    const struct when since = selected_since(creating);
     const struct backup_name *begin = range->base.index <= branch.index ? &branch : &range->base;
 
     for (size_t i = 0; i < manifest->count; i++) {
@@ -331,7 +345,7 @@ static bool needs_part(struct creating *creating, const struct backup_range *ran
         }
     }
     return range->end.index > branch.index && range->end.revision >= branch.revision &&
-           is_later(&range->end, &manifest->since) &&
+           is_later(&range->end, &since) &&
            (creating->to == NULL || !is_later(begin, creating->to));
 }
 
@@ -375,15 +389,14 @@ static enum err plan_timeline(struct creating *creating, uint64_t id, struct cop
 
     TRY(select_timeline(creating, id));
     while (backup_history_next(&creating->source.history, &range)) {
-        uint64_t kept = 0;
-        struct copy_record *record = find_part(creating, &range, &kept);
+        struct copy_record *record = find_part(creating, &range);
 
         if (record == NULL && needs_part(creating, &range)) {
             TRY(add_part(creating, &record));
         }
         if (record != NULL) {
             plans[record->number] = plan_range(creating, range);
-            plans[record->number].kept = kept;
+            plan_join(&creating->manifest, record, &plans[record->number]);
         }
     }
     if (range.has_gap && backup_source_report_gap(&creating->source, &range, &gap) != ERR_OK) {
@@ -406,8 +419,10 @@ static enum err plan(struct creating *creating, struct copy_plan *plans)
     for (size_t i = 0; i < creating->timelines_count; i++) {
         struct timeline *timeline = &creating->timelines[i];
 
-        TRY(copy_create_find_branch(&creating->source, timeline->id, i > 0 ? timeline[-1].id : 0,
-            &timeline->branch, creating->error));
+        for (size_t k = 0; k <= i; k++) {
+            TRY(copy_create_find_branch(&creating->source, timeline->id, creating->timelines[k].id,
+                &timeline->branch, creating->error));
+        }
         TRY(plan_timeline(creating, timeline->id, plans));
     }
     return creating->manifest.count > 0
@@ -451,12 +466,29 @@ static enum err read_redactions(
                : ERR_OK;
 }
 
+/* The last entry that two timelines share, or 0 if that is unknown. */
+static uint64_t last_shared(struct creating *creating, uint64_t one, uint64_t other)
+{
+    uint64_t index = UINT64_MAX;
+
+    while (one != other) {
+        const struct timeline *later = find_timeline(creating, one > other ? one : other);
+
+        if (later == NULL || later->branch.name.link == 0) {
+            return 0;
+        }
+        index = later->branch.name.index < index ? later->branch.name.index : index;
+        one = one < other ? one : other;
+        other = later->branch.name.link;
+    }
+    return index;
+}
+
 /* Redactions concern earlier entries, so the newest part comes first. */
 static enum err build_timeline(
     struct creating *creating, struct timeline *timeline, const struct copy_plan *plans)
 {
     const struct backup_name branch = timeline->branch.name;
-    struct timeline *parent = find_timeline(creating, branch.link);
     bool is_newest = true;
 
     TRY(select_timeline(creating, timeline->id));
@@ -471,11 +503,17 @@ static enum err build_timeline(
             TRY(build_part(creating, record, plan, &timeline->inherited));
         }
     }
-    if (parent == NULL) {
+    if (branch.link == 0) {
         return ERR_OK;
     }
     TRY(is_newest ? read_redactions(creating, timeline, branch.index) : ERR_OK);
-    return copy_redactions_inherit(&parent->inherited, &timeline->inherited, branch.index);
+    for (struct timeline *earlier = creating->timelines; earlier < timeline; earlier++) {
+        const uint64_t index = last_shared(creating, timeline->id, earlier->id);
+
+        TRY(index != 0 ? copy_redactions_inherit(&earlier->inherited, &timeline->inherited, index)
+                       : ERR_OK);
+    }
+    return ERR_OK;
 }
 
 enum err copy_create_run(struct env *env, const struct arguments *arguments, struct error *error)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Finds where a timeline left the one before it. A restore records that. A cluster whose disks were
+ * Finds where a timeline left an earlier one. A restore records that. A cluster whose disks were
  * put back does not know it, so the two logs are compared.
  */
 #include "cli/copy/copy_create_impl.h"
@@ -72,39 +72,53 @@ static void pair_deinit(struct pair *pair)
     backup_history_deinit(&pair->histories[1]);
 }
 
-enum err copy_create_find_branch(struct backup_source *source, uint64_t timeline, uint64_t previous,
-    struct copy_branch *out_branch, struct error *error)
+/* Raise `*shared` to the last entry that both timelines have within the two ranges. */
+static enum err compare_ranges(struct backup_source *source, const struct pair *pair,
+    const struct backup_range ranges[2], uint64_t *shared, struct error *error)
+{
+    const uint64_t first =
+        ranges[0].base.index > ranges[1].base.index ? ranges[0].base.index : ranges[1].base.index;
+    const uint64_t last =
+        ranges[0].end.index < ranges[1].end.index ? ranges[0].end.index : ranges[1].end.index;
+    uint64_t found = first;
+
+    TRY(bisect(source, pair->histories, &found, last + 1, error));
+    *shared = found > first ? found : *shared;
+    return ERR_OK;
+}
+
+enum err copy_create_find_branch(struct backup_source *source, uint64_t timeline, uint64_t earlier,
+    struct copy_branch *branch, struct error *error)
 {
     AUTO(pair_deinit) struct pair pair = {0};
     const struct backup_name *start =
         backup_catalog_last(&source->catalog, timeline, BACKUP_TIMELINE);
-    struct backup_range earlier = {0}, later = {0};
+    struct backup_range ranges[2] = {0};
     struct search next = {0};
-    uint64_t first, shared;
+    uint64_t shared = 0;
 
-    *out_branch = (struct copy_branch){0};
     if (start != NULL && start->link != 0 && start->link < timeline) {
-        out_branch->name = *start;
+        branch->name = *start;
         return ERR_OK;
     }
-    if (start == NULL || previous == 0) {
+    if (start == NULL || earlier == timeline) {
         return ERR_OK;
     }
-    TRY(backup_history_init(&pair.histories[0], &source->catalog, previous));
+    TRY(backup_history_init(&pair.histories[0], &source->catalog, earlier));
     TRY(backup_history_init(&pair.histories[1], &source->catalog, timeline));
-    while (backup_history_next(&pair.histories[0], &earlier)) {
+    (void)backup_history_next(&pair.histories[1], &ranges[1]);
+    while (backup_history_next(&pair.histories[0], &ranges[0])) {
+        TRY(compare_ranges(source, &pair, ranges, &shared, error));
     }
-    (void)backup_history_next(&pair.histories[1], &later);
-    first = shared = earlier.base.index > later.base.index ? earlier.base.index : later.base.index;
-    TRY(bisect(source, pair.histories, &shared,
-        1 + (earlier.end.index < later.end.index ? earlier.end.index : later.end.index), error));
     next.index = shared + 1;
-    TRY(shared > first ? read_entry(source, &pair.histories[1], &next, error) : ERR_OK);
+    if (shared != 0 && shared >= branch->name.index) {
+        TRY(read_entry(source, &pair.histories[1], &next, error));
+    }
     if (next.is_found) {
-        *out_branch = (struct copy_branch){.name = *start, .reuses_revisions = true};
-        out_branch->name.index = shared;
-        out_branch->name.revision = next.revision;
-        out_branch->name.link = previous;
+        *branch = (struct copy_branch){.name = *start, .reuses_revisions = true};
+        branch->name.index = shared;
+        branch->name.revision = next.revision;
+        branch->name.link = earlier;
     }
     return ERR_OK;
 }

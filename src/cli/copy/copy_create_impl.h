@@ -22,13 +22,15 @@ struct copy_branch {
 struct copy_plan {
     struct backup_range range; /* Its end is zeroed if the backup has no more for this part. */
     struct copy_branch branch; /* With which the part begins. */
-    uint64_t kept;             /* It replaces a part that ended at this entry; or 0. */
+    struct when since;         /* Zeros: from the branch, or the start of the range. */
+    uint64_t kept;             /* It replaces the later parts up to this entry; or 0. */
     bool reads_later;          /* Search the rest of the timeline for redactions. */
 };
 
-/* `previous` is the timeline before this one, or 0 (copy_create_branch.c). */
+/* Compare with the timeline `earlier`, and replace `*branch`, which is zeroed at first, if that
+ * one shares at least as many entries (copy_create_branch.c). */
 MUST_USE enum err copy_create_find_branch(struct backup_source *source, uint64_t timeline,
-    uint64_t previous, struct copy_branch *out_branch, struct error *error);
+    uint64_t earlier, struct copy_branch *branch, struct error *error);
 
 /* The caller sets all fields. */
 struct copy_builder {
@@ -45,7 +47,8 @@ struct copy_builder {
 };
 
 /* Bring the part up to date, and save the manifest. ERR_CORRUPT: the backup is damaged, or the
- * part's files are not those that were signed. */
+ * part's files are not those that were signed. If the backup fails, a part that was finished before
+ * is finished at the entry that it has reached. */
 MUST_USE enum err copy_builder_run(const struct copy_builder *builder, struct error *error);
 
 /* -- Derived data (copy_create_index.c) ------------------------------------------------------- */

@@ -35,7 +35,8 @@ struct building {
     struct archive_mark mark;
     struct run *run; /* Entries that are not in the archive yet. */
     size_t run_size;
-    bool is_reached; /* An entry after the requested end was seen. */
+    bool is_reached;      /* An entry after the requested end was seen. */
+    struct error failure; /* Of the backup, after which the part is finished early. */
     struct error *error;
 };
 
@@ -185,15 +186,36 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
     return run_append(building->run, &entry->entry);
 }
 
-static enum err copy_entries(struct building *building)
+/* A part that replaces others must not end in their middle, so their entries are checked first. */
+static enum err walk_backup(struct building *building)
 {
     const struct copy_builder *builder = building->builder;
+    struct archive_mark trial = building->mark;
 
-    if (builder->plan.range.end.index > building->mark.index) {
-        fprintf(stderr, "%s: copying from entry %" PRIu64 "\n", building->dir,
-            building->mark.index + 1);
-        TRY(backup_source_walk(builder->source, &building->mark, builder->plan.range.end.index,
-            on_entry_read, building, building->error));
+    fprintf(stderr, "%s: copying from entry %" PRIu64 "\n", building->dir, trial.index + 1);
+    if (builder->plan.kept > trial.index) {
+        TRY(backup_source_walk(
+            builder->source, &trial, builder->plan.kept, NULL, NULL, &building->failure));
+    }
+    return backup_source_walk(builder->source, &building->mark, builder->plan.range.end.index,
+        on_entry_read, building, &building->failure);
+}
+
+static enum err copy_entries(struct building *building)
+{
+    const struct copy_plan *plan = &building->builder->plan;
+    const struct copy_record *record = building->record;
+    const enum err err =
+        plan->range.end.index > building->mark.index ? walk_backup(building) : ERR_OK;
+    const bool can_finish =
+        building->failure.code != ERR_OK && record->begin.revision != 0 &&
+        (building->mark.index == record->end.index || building->mark.index >= plan->kept);
+
+    if (err == ERR_OK) {
+        building->failure = (struct error){0};
+    } else if (!can_finish) {
+        *building->error = building->failure;
+        return err;
     }
     return flush(building);
 }
@@ -314,7 +336,7 @@ static enum err erase(struct building *building)
  * before the requested start. */
 static enum err find_start(struct building *building, uint64_t *out_index)
 {
-    const struct when *since = &building->builder->manifest->since;
+    const struct when *since = &building->builder->plan.since;
     struct past_point point = {0};
     const enum err err = since->revision != 0 || since->time_ms != 0
                              ? past_find(&building->log, since, &point)
@@ -449,6 +471,22 @@ static enum err apply_redactions(struct building *building)
     return ERR_OK;
 }
 
+/* The replaced parts follow this one, so no other record moves that is still to be built. */
+static void drop_replaced(struct building *building)
+{
+    struct copy_manifest *manifest = building->builder->manifest;
+    const struct copy_record *record = building->record;
+    size_t count = (size_t)(record - manifest->parts) + 1;
+
+    for (size_t i = count; i < manifest->count; i++) {
+        if (manifest->parts[i].timeline != record->timeline ||
+            manifest->parts[i].end.index > record->end.index) {
+            manifest->parts[count++] = manifest->parts[i];
+        }
+    }
+    manifest->count = count;
+}
+
 static enum err update(struct building *building)
 {
     AUTO(effects_deinit) struct effects effects = {0};
@@ -457,7 +495,8 @@ static enum err update(struct building *building)
     TRY(open_archive(building));
     TRY(copy_entries(building));
     TRY(scan_entries(building));
-    TRY(read_later(building, building->mark.index));
+    /* The redactions of a backup that fails may be those of another log. */
+    TRY(building->failure.code == ERR_OK ? read_later(building, building->mark.index) : ERR_OK);
     TRY(find_end(building));
     TRY(apply_redactions(building));
     TRY(save_manifest(building));
@@ -469,7 +508,10 @@ static enum err update(struct building *building)
     TRY(sign(building));
     ops->close(&building->log.archive);
     TRY(copy_manifest_digest(building->env, building->dir, record->digest, building->error));
-    return save_manifest(building);
+    drop_replaced(building);
+    TRY(save_manifest(building));
+    *building->error = building->failure;
+    return building->failure.code;
 }
 
 static enum err is_current(struct building *building, bool *out_is_current)

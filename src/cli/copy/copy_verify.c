@@ -154,7 +154,7 @@ static bool has_root(const struct copy_part *part, const struct checkpoint *chec
 
 size_t copy_verify_find_part(const struct history_copy *copy, const struct checkpoint *checkpoint)
 {
-    size_t nearest = copy->count - 1;
+    size_t nearest = copy->count - 1, later = 0;
     bool is_covered = false;
 
     for (size_t i = 0; i < copy->count; i++) {
@@ -163,12 +163,14 @@ size_t copy_verify_find_part(const struct history_copy *copy, const struct check
         if (has_root(&copy->parts[i], checkpoint)) {
             return i;
         }
-        if (!is_covered &&
-            checkpoint_decode(bytes_of_string(copy->parts[i].record->checkpoint), &own) == ERR_OK &&
-            bytes_are_equal(own.origin, checkpoint->origin)) {
+        if (checkpoint_decode(bytes_of_string(copy->parts[i].record->checkpoint), &own) != ERR_OK) {
+            continue;
+        }
+        later += checkpoint_is_of_branch(&own, checkpoint->origin);
+        if (!is_covered && bytes_are_equal(own.origin, checkpoint->origin)) {
             nearest = i;
             is_covered = own.size >= checkpoint->size;
         }
     }
-    return nearest;
+    return later == copy->count ? copy->count : nearest;
 }

@@ -17,7 +17,7 @@ MUST_USE enum err copy_verify_run(struct history_copy *copy, struct env *env,
     const struct note_key *key, uint64_t *out_entries, struct error *error);
 
 /* The position of the oldest part of an open copy that agrees with the checkpoint. If none does, it
- * is the part that should. */
+ * is the part that should, or the number of parts if all are from later restores. */
 size_t copy_verify_find_part(const struct history_copy *copy, const struct checkpoint *checkpoint);
 
 #endif

@@ -47,6 +47,10 @@ static void add_end(struct copy_run *run, size_t position, struct doc *omissions
     char text[HISTORY_COPY_TEXT_SIZE];
     struct doc omission;
 
+    if (next != NULL && next->timeline == record->timeline &&
+        next->begin.revision == record->end.revision) {
+        return;
+    }
     history_copy_describe_end(run->copy, position, text);
     omission = coverage_omission(tree,
         next != NULL && next->timeline != record->timeline ? "restore" : "retention",
@@ -155,6 +159,20 @@ static enum err ask_last(struct copy_run *run, struct doc *out_result, struct er
 
 /* -- Lists ------------------------------------------------------------------------------------- */
 
+/* Whether a part before `first` goes on after the start of the period, as after a VM rollback. */
+static bool overlaps_earlier(const struct copy_run *run)
+{
+    for (size_t i = 0; i < run->first; i++) {
+        const struct past_point *end = &run->copy->parts[i].record->end;
+
+        if (run->from.revision != 0 ? run->from.revision < end->revision
+                                    : run->from.time_ms < end->time_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Limit the question to the part at `position`, and say what the period lacks beside that. */
 static void narrow(
     struct copy_run *run, size_t position, struct history_request *request, struct doc *omissions)
@@ -162,7 +180,7 @@ static void narrow(
     const struct copy_part *part = &run->copy->parts[position];
     const bool starts_in_gap = position == run->first && run->starts_in_gap;
 
-    if (starts_in_gap) {
+    if (starts_in_gap || (position == run->first && overlaps_earlier(run))) {
         add_end(run, position - 1, omissions);
     }
     if (starts_in_gap || position > run->first) {
@@ -350,6 +368,20 @@ static void find_page(struct copy_run *run)
     }
 }
 
+/* The changes that a VM rollback has lost also follow the revision to which it went back. */
+static void include_lost_changes(struct copy_run *run)
+{
+    for (size_t i = run->first; i-- > 0;) {
+        const struct copy_record *first = run->copy->parts[run->first].record;
+
+        if (first->restored == run->from.revision && first->begin.revision == first->restored &&
+            history_copy_has_begun(&run->copy->parts[i], &run->from) &&
+            !history_copy_is_after(&run->copy->parts[i], &run->from)) {
+            run->first = i;
+        }
+    }
+}
+
 /* Returns false if the period is not made of revisions and times. */
 static bool find_period(struct copy_run *run)
 {
@@ -373,6 +405,8 @@ static bool find_period(struct copy_run *run)
                history_copy_is_after(&run->copy->parts[run->first], &run->from)) {
         run->first++;
         run->starts_in_gap = true;
+    } else if (is_list(question) && run->from.revision != 0 && run->to.revision == 0) {
+        include_lost_changes(run);
     }
     run->first = run->first < run->last ? run->first : run->last;
     find_page(run);

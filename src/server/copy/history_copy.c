@@ -117,7 +117,8 @@ static enum err take_lock(
     }
     TRY(copy_manifest_path(dir, COPY_FILE_LOCK, path, error));
     err = env_file_open(env, path, ENV_FILE_READ_ONLY | ENV_FILE_LOCK_SHARED, &copy->lock, error);
-    if (err == ERR_NOT_FOUND) { /* Some tools drop empty files. A writer would have made it. */
+    if (err == ERR_NOT_FOUND) { /* Some tools drop empty files. The directory may be read-only. */
+        (void)!env_file_open(env, path, ENV_FILE_CREATE | ENV_FILE_LOCK_SHARED, &copy->lock, NULL);
         *error = (struct error){0};
         return ERR_OK;
     }
@@ -227,19 +228,28 @@ void history_copy_close(struct history_copy **pointer)
 
 /* -- Points in time ---------------------------------------------------------------------------- */
 
+bool history_copy_has_begun(const struct copy_part *part, const struct when *when)
+{
+    return when->revision != 0 ? part->record->begin.revision <= when->revision
+                               : part->record->begin.time_ms <= when->time_ms;
+}
+
 size_t history_copy_find(const struct history_copy *copy, const struct when *when)
 {
-    size_t position = copy->count - 1;
+    size_t found = 0;
 
-    for (; when != NULL && position > 0; position--) {
-        const struct past_point *begin = &copy->parts[position].record->begin;
-
-        if (when->revision != 0 ? begin->revision <= when->revision
-                                : begin->time_ms <= when->time_ms) {
-            break;
+    for (size_t i = copy->count; i-- > 0;) {
+        if (when == NULL) {
+            return i;
+        }
+        if (history_copy_has_begun(&copy->parts[i], when)) {
+            if (!history_copy_is_after(&copy->parts[i], when)) {
+                return i;
+            }
+            found = found > i ? found : i;
         }
     }
-    return position;
+    return found;
 }
 
 bool history_copy_is_after(const struct copy_part *part, const struct when *when)
@@ -268,6 +278,8 @@ void history_copy_describe_end(
     (void)write_point(&record->end, end);
     if (next == NULL) {
         (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE, "this read-only copy ends at %s", end);
+    } else if (next->timeline == record->timeline && next->begin.revision == record->end.revision) {
+        (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE, "the next part continues after %s", end);
     } else if (next->timeline == record->timeline) {
         (void)snprintf(out_text, HISTORY_COPY_TEXT_SIZE,
             "the backup had a gap, so the changes between %s, and %s, are missing", end,

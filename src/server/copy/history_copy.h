@@ -46,8 +46,12 @@ MUST_USE enum err history_copy_open(
     struct env *env, const char *dir, struct history_copy **out_copy, struct error *error);
 void history_copy_close(struct history_copy **copy);
 
-/* The position of the newest part that had begun at `when` (NULL: now), or else 0. */
+/* The position of the newest part that has `when` (NULL: now). If none has, that of the newest one
+ * that had begun then, or else 0. */
 size_t history_copy_find(const struct history_copy *copy, const struct when *when);
+
+/* Whether `when` is not earlier than the start of a part. */
+bool history_copy_has_begun(const struct copy_part *part, const struct when *when);
 
 /* Whether `when` is later than the end of a part. */
 bool history_copy_is_after(const struct copy_part *part, const struct when *when);

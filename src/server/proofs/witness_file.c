@@ -58,6 +58,17 @@ static enum err append(struct witness *witness, struct bytes note)
     return env_file_sync(witness->file);
 }
 
+static bool is_undone(const struct witness *witness, const struct witness_request *request,
+    const struct checkpoint *next)
+{
+    const struct checkpoint *last = &witness->last;
+
+    return last->size > 0 && checkpoint_is_of_branch(next, last->origin) &&
+           (next->size < last->size ||
+               (request->old == last->size && !merkle_has_prefix(&request->proof, last->size,
+                                                  &last->root, next->size, &next->root)));
+}
+
 static void add_checkpoint(
     struct witness *witness, struct bytes text, struct witness_response *answer)
 {
@@ -70,6 +81,14 @@ static void add_checkpoint(
     }
     if (err != ERR_OK) {
         (void)error_set(&answer->error, err, "%s", err_text(err));
+        return;
+    }
+    if (is_undone(witness, &request, &next)) {
+        answer->verdict = WITNESS_CONTRADICTS;
+        (void)error_set(&answer->error, ERR_CORRUPT,
+            "the witness's last checkpoint (%" PRIu64
+            " entries) has entries that a restore has undone: keep that file, and use a new one",
+            witness->last.size);
         return;
     }
     if (request.old != witness->last.size) {

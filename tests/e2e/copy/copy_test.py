@@ -413,6 +413,15 @@ def gap(cluster):
         expect(not copy.get(f"/record/history?from={lost - 1}&to={lost}")["items"], "in the gap")
     for path in pathlib.Path(cluster.folder).glob("*_1-00000000_*"):
         shutil.move(path, cluster.backup)
+    newest = max(cluster.files("log"))[2]
+    content = newest.read_bytes()
+    newest.write_bytes(content[:20])
+    cluster.extend(code=4)
+    expect(cluster.listed("history", "configmap/new")[0] == [new], "a failed run loses nothing")
+    cluster.extend("--skip-damaged")
+    cluster.verify()
+    expect(cluster.listed("history", "configmap/new")[0] == [new], "nor does a damaged backup")
+    newest.write_bytes(content)
     expect("part-2" not in cluster.extend().stdout, "the gap is closed")
     cluster.verify()
     expect(cluster.listed("history", "configmap/app")[0] == [*later[::-1], lost, first], "whole")
@@ -458,6 +467,9 @@ def restore(cluster):
     for saved in undone, restored:
         cluster.command("log", "verify", "--since", saved, "--offline", "--data", cluster.copy,
                         says="consistent with")
+    cluster.extend("--since", revisions[3], copy=cluster.folder + "/late")
+    cluster.command("log", "verify", "--since", undone, "--offline", "--data",
+                    cluster.folder + "/late", code=1, says="before a restore")
     lines = undone.read_text().split("\n")
     undone.write_text("\n".join([*lines[:2], "A" * 43 + "=", *lines[3:]]))
     cluster.command("log", "verify", "--since", undone, "--offline", "--data", cluster.copy, code=4)
@@ -466,7 +478,7 @@ def restore(cluster):
 
 
 def disk_rollback(cluster):
-    """The server gets its former disk back, and so uses revisions again."""
+    """The server gets an old disk back and then a newer one, and so uses revisions again."""
     def restart(*command):
         wait_until_shipped(cluster, 1)
         cluster.kill(1)
@@ -476,18 +488,26 @@ def disk_rollback(cluster):
 
     cluster.begin()
     leak = os.urandom(24).hex()
-    revisions = [write(cluster, 1, "app", one) for one in (leak, "shared")]
-    restart("cp -a 1/data vm")
+    revisions = [write(cluster, 1, "app", leak)]
+    restart("cp -a 1/data vm2")
+    revisions.append(write(cluster, 1, "app", "shared"))
+    restart("cp -a 1/data vm3")
     revisions += [write(cluster, 1, "app", one) for one in ("lost-1", "lost-2")]
-    restart("rm -r 1/data; mv vm 1/data")
-    revisions.append(write(cluster, 1, "app", "later"))
-    wait_for("a new timeline", lambda: list(pathlib.Path(cluster.backup).glob("snapshot_2-*")))
+    for number in 2, 3:
+        restart(f"rm -r 1/data; mv vm{number} 1/data")
+        revisions.append(write(cluster, 1, "app", f"timeline-{number}"))
+        wait_for("a new timeline",
+                 lambda: list(pathlib.Path(cluster.backup).glob(f"snapshot_{number}-*")))
     cluster.run(1, "log", "purge", "--revision", str(revisions[0]), "--yes")
     wait_until_shipped(cluster, 1)
     cluster.extend(says="used the later revisions again")
     cluster.verify()
     expect(not file_search.has_value(cluster.copy, leak), "a purge reaches the former timeline")
     expect(cluster.listed("history", "configmap/app")[0] == revisions[::-1], "each change once")
+    listed, missing = cluster.listed("history", "configmap/app", "--since", revisions[2])
+    expect(revisions[3] in listed or "went back" in missing, "lost changes are not hidden")
+    expect("part-3" in cluster.extend("--since", revisions[2], copy=cluster.folder + "/late").stdout,
+           "later timelines follow a start at a lost revision")
     with cluster.serving() as copy:
         expect(read_pages(copy) == revisions[::-1], "also in pages")
 

@@ -38,14 +38,14 @@ static enum err read_leaves(
 }
 
 /* Submit a checkpoint of `size` entries, claiming that the file's last one has `old` entries. */
-static struct witness_response hand(uint8_t seed, uint64_t old, uint64_t size)
+static struct witness_response submit(const char *origin, uint8_t seed, uint64_t old, uint64_t size)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = NOTE_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer note = {.size_max = NOTE_SIZE_MAX};
     AUTO(buffer_deinit) struct buffer encoded = {.size_max = WITNESS_REQUEST_MAX};
     struct paper_log log = {seed};
     struct merkle tree = {.size = size, .read = read_leaves, .data = &log};
-    struct checkpoint checkpoint = {.origin = bytes_of_string(note_key_name(key)), .size = size};
+    struct checkpoint checkpoint = {.origin = bytes_of_string(origin), .size = size};
     struct witness_request request = {.old = old};
     struct witness_response answer;
 
@@ -59,6 +59,11 @@ static struct witness_response hand(uint8_t seed, uint64_t old, uint64_t size)
     assert_int_equal(witness_request_encode(&request, &encoded), ERR_OK);
     witness_file_submit(world.env, path, key, buffer_bytes(&encoded), &answer);
     return answer;
+}
+
+static struct witness_response hand(uint8_t seed, uint64_t old, uint64_t size)
+{
+    return submit(note_key_name(key), seed, old, size);
 }
 
 static long size_of_file(void)
@@ -104,6 +109,17 @@ static int tear_down(void **cmocka_state)
     credentials_deinit(&credentials);
     posix_world_deinit(&world);
     return 0;
+}
+
+TEST_WITH(a_restore_that_undid_entries_is_named, set_up, tear_down)
+{
+    static const char restored[] = "reckon.dev/x/timeline-2-00000000";
+
+    assert_int_equal(hand(0, 0, 5).verdict, WITNESS_ACCEPTED);
+    assert_non_null(strstr(submit(restored, 0, 0, 4).error.text, "a restore has undone"));
+    assert_non_null(strstr(submit(restored, 1, 5, 9).error.text, "a restore has undone"));
+    assert_int_equal(submit(restored, 0, 5, 9).verdict, WITNESS_ACCEPTED);
+    assert_non_null(strstr(submit(restored, 1, 9, 12).error.text, "rewritten"));
 }
 
 TEST_WITH(a_consistent_checkpoint_is_accepted, set_up, tear_down)
