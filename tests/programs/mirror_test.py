@@ -119,6 +119,29 @@ def expect_no_secrets(mirror):
     expect(not mirror.find("/api/v1/secrets")["items"], "no Secrets")
 
 
+def check_owners_that_stay(source, folder):
+    """A person's deletion is listed if its owner is not readable, or a finalizer holds it."""
+    admin, config_maps = source.client(), "/api/v1/namespaces/default/configmaps"
+    owners = {"unread": ("StatefulSet", "statefulsets"), "held": ("Deployment", "deployments")}
+    source.bind("narrow", ["viewer"], [{"apiGroups": ["", "apps"], "verbs": ["list", "watch"],
+                                        "resources": ["configmaps", "namespaces", "deployments"]}])
+    for name, (kind, plural) in owners.items():
+        body = {**harness.deployment(name, 0, {"app": name}), "kind": kind}
+        body["metadata"]["finalizers"] = ["example.com/hold"]
+        path = "/apis/apps/v1/namespaces/default/" + plural
+        uid = admin.ask("POST", path, body)["metadata"]["uid"]
+        admin.ask("POST", config_maps, {"metadata": {"name": name, "ownerReferences": [
+            {"apiVersion": "apps/v1", "kind": kind, "name": name, "uid": uid}]}})
+    admin.ask("DELETE", path + "/held")
+    config = source.kubeconfig("viewer", {"token": sources.TOKENS["viewer"]})
+    with Mirror(folder / "narrow", config) as mirror:
+        mirror.wait_for_sync()
+        for name in owners:
+            admin.ask("DELETE", config_maps + "/" + name)
+        wait_for("both deletions are listed", lambda: mirror.run(
+            "audit", "changes", "configmaps", "-n", "default").count(" deleted  ") == 2)
+
+
 def check_role_without_secrets(source, folder):
     admin, verbs = source.client(), ["list", "watch"]
     core = [one["name"] for one in admin.get("/api/v1")["resources"] if one["name"] != "secrets"]
@@ -600,6 +623,7 @@ def main():
         prepare(source)
         check_credentials(source, folder)
         check_without_mirror(source)
+        check_owners_that_stay(source, folder)
         proxy = outbound_proxy.start(source)
         check_load_balancer(source, folder, proxy)
         outbound_proxy.check_clients(source, folder, proxy)

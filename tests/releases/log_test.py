@@ -109,6 +109,15 @@ def a_diff_equals_that_of_the_manifests(cluster):
                       if one["path"] == "data.mode"], [modes] if modes[0] != modes[1] else [])
 
 
+def a_diff_in_one_namespace_says_so(cluster):
+    words = "diff helm/prod/shop@1..-0s"
+    answer = ask(cluster, words)
+    expect("only the namespace prod" in str(answer["coverage"]), answer["coverage"])
+    answer = ask(cluster, words + " -A")
+    expect("clusterrole" in str(answer["items"]) and answer["coverage"]["complete"], answer)
+    expect(ask(cluster, words + " configmaps")["coverage"]["complete"], "no needless warning")
+
+
 def on_terminal(cluster, words):
     return cluster.run("PAGER= NO_COLOR=1 script -qec %s /dev/null </dev/null"
                        % shlex.quote("stty cols 200; reckon " + words))[1]
@@ -121,6 +130,7 @@ def a_terminal_has_one_spelling(cluster):
             ("history cm/nosuch -n prod", "configmap/nosuch -n prod", "cm/"),
             ("why cm/nosuch -n prod", "configmap/nosuch -n prod", "cm/"),
             ("audit changes -n prod", "data.mode first → second", "FIELDS"),
+            ("diff helm/prod/shop@1..", "configmap/old", "only version labels"),
             ("diff helm/prod/shop@1..helm/shop@2", "3 objects with only version", "configmap/old")):
         text = on_terminal(cluster, words)
         expect(wanted in text and unwanted not in text, text)
@@ -254,6 +264,7 @@ def main():
         deploy(cluster)
         the_list_equals_helms(cluster)
         a_diff_equals_that_of_the_manifests(cluster)
+        a_diff_in_one_namespace_says_so(cluster)
         a_terminal_has_one_spelling(cluster)
         a_fork_takes_a_release(cluster)
         a_namespace_counts_the_cluster_role(cluster)

@@ -85,7 +85,8 @@ static struct bytes release_of(const struct query_question *question)
     return request->release.size > 0 ? request->release : request->releases_of;
 }
 
-/* A reference to a Helm release may name the namespace. Otherwise one is needed even with -A. */
+/* A reference to a Helm release may name the namespace. Otherwise one is needed even with -A,
+ * except in a diff from a release of another tool. */
 static enum err set_release_namespace(struct query_run *query_run)
 {
     struct query_question *question = &query_run->question;
@@ -95,6 +96,11 @@ static enum err set_release_namespace(struct query_run *query_run)
         query_run->is_usage = true;
         return error_set(&query_run->error, ERR_INVALID, "\"%.*s\": expected " RELEASE_EXAMPLES,
             TEXT_OF(release_of(question)));
+    }
+    if (query_run->arguments->all_namespaces && question->verb == QUERY_DIFF &&
+        question->request.from.size > 0 && query_run->arguments->namespace == NULL &&
+        (reference.tool != GITOPS_HELM || reference.namespace.size > 0)) {
+        return ERR_OK;
     }
     if (query_run->arguments->namespace != NULL) {
         return set_namespace(query_run, false);

@@ -297,7 +297,8 @@ static void describe_filters(const struct search *search)
             bytes_of_string(
                 "a change that matches no audit event counts as a controller's if it has the "
                 "field manager of one, or if it deletes a Pod, ReplicaSet, Job, "
-                "ControllerRevision or EndpointSlice that has a controller"));
+                "ControllerRevision or EndpointSlice that has a controller, an object whose "
+                "owners are deleted workloads, or a released volume"));
     }
 }
 

@@ -29,7 +29,8 @@ enum coverage_reason {
     COVERAGE_PERMISSIONS = 16,
     COVERAGE_LIMIT = 32,
     COVERAGE_FUTURE = 64,
-    COVERAGE_ANY = 127
+    COVERAGE_SCOPE = 128,
+    COVERAGE_ANY = 255
 };
 
 /* What is asked, and by whom. Everything is borrowed. */

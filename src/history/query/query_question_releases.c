@@ -226,17 +226,47 @@ static enum err set_keys(const struct members *members, struct past_scope *scope
     return ERR_OK;
 }
 
+static bool starts_at_release(const struct question_run *run)
+{
+    struct release_reference from;
+
+    return run->question->verb == QUERY_DIFF &&
+           release_parse(run->question->request.from, run->subject.namespace, &from) &&
+           from.tool != GITOPS_NONE;
+}
+
 bool query_question_compares_releases(const struct question_run *run)
 {
     const struct history_request *request = &run->question->request;
-    const struct bytes namespace = run->subject.namespace;
-    struct release_reference from, to;
+    struct release_reference to;
 
     /* query_question_find_release_range() has refused releases of different names. */
-    return run->question->verb == QUERY_DIFF && request->name.size == 0 &&
-           release_parse(request->from, namespace, &from) && from.tool != GITOPS_NONE &&
+    return starts_at_release(run) && request->name.size == 0 &&
            (request->to.size == 0 ||
-               (release_parse(request->to, namespace, &to) && to.tool != GITOPS_NONE));
+               (release_parse(request->to, run->subject.namespace, &to) && to.tool != GITOPS_NONE));
+}
+
+/* A type, a name or an end that is no release limits the diff to one namespace. */
+static void warn_of_other_namespaces(const struct members *members, const struct past_scope *scope)
+{
+    const struct question_run *run = members->run;
+    const struct query_subject *subject = &run->subject;
+    const struct bytes *keys = (const struct bytes *)(const void *)members->keys.base;
+    struct object_key key;
+
+    for (size_t i = 0; i < members->keys.size / sizeof *keys; i++) {
+        if (!past_scope_has(scope, keys[i]) && object_key_decode(keys[i], &key) == ERR_OK &&
+            (subject->kind == NULL || (text_is(key.resource, subject->kind->plural) &&
+                                          text_is(key.group, subject->kind->stored_group))) &&
+            (subject->name.size == 0 || bytes_are_equal(subject->name, key.name))) {
+            coverage_add(run->query->coverage, COVERAGE_SCOPE,
+                text_format(run->arena,
+                    "only the namespace %.*s was compared, but the release has changed objects "
+                    "outside it: use -n or -A, and write a Helm release as helm/NAMESPACE/NAME",
+                    TEXT_OF(subject->namespace)));
+            return;
+        }
+    }
 }
 
 enum err query_question_narrow_diff(const struct question_run *run, struct query_diff *diff)
@@ -244,20 +274,27 @@ enum err query_question_narrow_diff(const struct question_run *run, struct query
     AUTO(members_deinit)
     struct members members = {
         .run = run, .finder.query = run->query, .keys.size_max = KEYS_SIZE_MAX};
+    const bool is_narrowed = query_question_compares_releases(run);
     struct release_reference reference = {0};
     enum err err;
 
-    if (!query_question_compares_releases(run)) {
+    if (!starts_at_release(run)) {
         return ERR_OK;
     }
     TRY(parse(run, run->question->request.from, &reference));
-    if (run->question->request.to.size == 0) {
+    if (is_narrowed && run->question->request.to.size == 0) {
         TRY(add_edited(&members, &reference));
     }
     reference.revision = run->to;
     err = release_finder_list(&members.finder, &reference, &members, on_compared);
     TRY(err == ERR_CANCELED ? ERR_OK : err);
-    diff->scope.namespace = bytes_of(NULL, 0);
+    if (is_narrowed) {
+        diff->scope.namespace = bytes_of(NULL, 0);
+    }
+    warn_of_other_namespaces(&members, &diff->scope);
+    if (!is_narrowed) {
+        return ERR_OK;
+    }
     if (members.keys.size == 0) {
         diff->to = diff->after;
         return ERR_OK;

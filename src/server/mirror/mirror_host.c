@@ -302,6 +302,7 @@ enum err mirror_host_create(
     host->options = *options;
     host->on_definition_gone = mirror_host_unfollow;
     host->on_dated_change = mirror_host_track_lag;
+    host->is_synced = mirror_host_is_synced;
     env_random(options->env, host->seed, sizeof host->seed);
     mirror_queue_init(&host->queue);
     mirror_audit_init(&host->audit, host->seed);

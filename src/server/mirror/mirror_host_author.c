@@ -131,8 +131,32 @@ static bool is_terminating(const struct view *view, struct bytes namespace)
     return object != NULL && object_peek_has(object, "metadata", "deletionTimestamp");
 }
 
-/* Only workloads count. An owner of another kind may be missing because it is not recorded. */
-static bool is_lost(const struct view *view, struct bytes namespace, const struct doc *reference)
+/* The garbage collector does nothing while only other finalizers hold the owner. */
+static bool is_being_collected(const struct object *owner, struct arena *arena)
+{
+    struct doc finalizers;
+
+    if (!object_peek_has(owner, "metadata", "deletionTimestamp")) {
+        return false;
+    }
+    if (!object_peek_has(owner, "metadata", "finalizers")) {
+        return true;
+    }
+    if (doc_msgpack_decode(object_peek_value(owner, "metadata", "finalizers"), arena, &finalizers,
+            NULL) != ERR_OK) {
+        return false;
+    }
+    FOR_EACH (name, &finalizers) {
+        if (text_is(doc_bytes(name), "foregroundDeletion") || text_is(doc_bytes(name), "orphan")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Only workloads that the mirror has in sync count. Another owner may just not be recorded. */
+static bool is_lost(const struct mirror_host *host, const struct view *view, struct bytes namespace,
+    const struct doc *reference, struct arena *arena)
 {
     static const struct {
         const char *version, *kind, *group, *resource;
@@ -147,20 +171,23 @@ static bool is_lost(const struct view *view, struct bytes namespace, const struc
             text_is(GET_TEXT(reference, OwnerReference.kind), workloads[i].kind)) {
             const struct object *owner = view_get_named(view, workloads[i].group,
                 workloads[i].resource, namespace, GET_TEXT(reference, OwnerReference.name));
+            const struct api_resource resource = {.group = bytes_of_string(workloads[i].group),
+                .plural = bytes_of_string(workloads[i].resource)};
 
-            return owner == NULL || object_peek_has(owner, "metadata", "deletionTimestamp");
+            return host->is_synced(host, api_resource_name(&resource, arena)) &&
+                   (owner == NULL || is_being_collected(owner, arena));
         }
     }
     return false;
 }
 
-static bool has_lost_owners(
-    const struct view *view, struct bytes namespace, const struct doc *object)
+static bool has_lost_owners(const struct mirror_host *host, const struct view *view,
+    struct bytes namespace, const struct doc *object, struct arena *arena)
 {
     const struct doc *references = GET(object, Object.metadata.ownerReferences);
 
     FOR_EACH (reference, references) {
-        if (!is_lost(view, namespace, reference)) {
+        if (!is_lost(host, view, namespace, reference, arena)) {
             return false;
         }
     }
@@ -377,9 +404,10 @@ static struct bytes attribute(struct mirror_host *host, const struct view *view,
     if (write.manager != NULL) {
         take_manager(write.manager, author);
     } else {
-        set_unknown_author(&(struct mirror_routine_change){&write, versions, &query.key,
-                               is_terminating(view, query.key.namespace),
-                               has_lost_owners(view, query.key.namespace, versions->before)},
+        set_unknown_author(
+            &(struct mirror_routine_change){&write, versions, &query.key,
+                is_terminating(view, query.key.namespace),
+                has_lost_owners(host, view, query.key.namespace, versions->before, tree->arena)},
             author);
     }
     take_candidates(tree, &found, author);

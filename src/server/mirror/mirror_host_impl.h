@@ -70,6 +70,7 @@ struct mirror_host {
     /* Called when a watched change is recorded whose time in the source is known. */
     void (*on_dated_change)(
         struct mirror_host *host, struct bytes resource, uint64_t made_ms, uint64_t seen_ms);
+    bool (*is_synced)(const struct mirror_host *host, struct bytes resource);
     /* mirror_host_log.c */
     struct env_timer *timer;
     struct seal_keys seal_keys;
@@ -96,6 +97,9 @@ MUST_USE enum err mirror_host_follow(
 
 /* Stop watching the resource `name`. If `uid` is set, do so only if its CRD has that uid. */
 void mirror_host_unfollow(struct mirror_host *host, struct bytes name, const uint8_t *uid);
+
+/* Whether the resource `name` is followed, and the mirror has all of its objects. */
+bool mirror_host_is_synced(const struct mirror_host *host, struct bytes name);
 
 /* If a gap is open and all resources are up to date, prepare to close it. */
 void mirror_host_settle(struct mirror_host *host);

@@ -61,6 +61,13 @@ static void open_gap(struct followed *followed, const char *reason)
     mirror_host_open_gap(followed->host, followed->lost_ms, followed->name, reason);
 }
 
+bool mirror_host_is_synced(const struct mirror_host *host, struct bytes name)
+{
+    const struct followed *followed = map_get(&host->resources, name);
+
+    return followed != NULL && followed->lost_ms == 0;
+}
+
 void mirror_host_settle(struct mirror_host *host)
 {
     uint32_t cursor = 0;

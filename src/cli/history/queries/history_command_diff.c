@@ -162,6 +162,14 @@ static struct doc omit_rollout_number(struct tree *tree, const struct doc *item)
     return result;
 }
 
+/* Otherwise a label may be a person's edit since the last release. */
+static bool ends_at_release(const char *range)
+{
+    const char *dots = strstr(range, "..");
+
+    return dots == NULL || release_is_reference(bytes_of_string(dots + 2));
+}
+
 /* On a terminal, a diff of releases only counts the objects in which nothing else changed than
  * version labels and checksums. */
 static struct doc fold_items(struct history_printer *writing, const struct doc *items)
@@ -173,7 +181,8 @@ static struct doc fold_items(struct history_printer *writing, const struct doc *
 
     if (terminal_style_of(stdout).columns == 0 || arguments->everything ||
         arguments->operands[1] != NULL ||
-        !release_is_reference(bytes_of_string(arguments->operands[0]))) {
+        !release_is_reference(bytes_of_string(arguments->operands[0])) ||
+        !ends_at_release(arguments->operands[0])) {
         return items != NULL ? *items : shown;
     }
     FOR_EACH (item, items) {
@@ -225,12 +234,20 @@ static void write_diff(struct history_printer *writing, const struct doc *answer
     }
 }
 
+/* A release may span namespaces, so they are printed. */
+static void write_range(struct history_printer *writing, const struct doc *answer)
+{
+    const struct arguments *arguments = writing->arguments;
+    struct arguments printed = *arguments;
+
+    printed.all_namespaces |= release_is_reference(bytes_of_string(arguments->operands[0]));
+    writing->arguments = &printed;
+    write_diff(writing, answer);
+    writing->arguments = arguments;
+}
+
 enum exit_code run_diff(const struct arguments *arguments)
 {
-    struct arguments query = *arguments;
-
-    /* A release may span namespaces, so they are printed. */
-    query.all_namespaces |= release_is_reference(bytes_of_string(arguments->operands[0]));
     return history_command_run(
-        &query, QUERY_DIFF, arguments->operands[0], arguments->operands[1], write_diff);
+        arguments, QUERY_DIFF, arguments->operands[0], arguments->operands[1], write_range);
 }
