@@ -64,7 +64,7 @@ static enum err derive_key(struct creating *creating)
     AUTO(pki_secret_deinit) struct buffer storage = {.size_max = BACKUP_OBJECT_MAX};
     struct backup_source *source = &creating->source;
     char name[PKI_CLUSTER_ID_MAX + 1];
-    struct backup_snapshot snapshot;
+    struct backup_snapshot snapshot = {0};
     enum err err = error_set(creating->error, ERR_CORRUPT, "%s has no snapshot", source->url);
     size_t file = 0;
 

@@ -506,8 +506,8 @@ def disk_rollback(cluster):
     expect(cluster.listed("history", "configmap/app")[0] == revisions[::-1], "each change once")
     listed, missing = cluster.listed("history", "configmap/app", "--since", revisions[2])
     expect(revisions[3] in listed or "went back" in missing, "lost changes are not hidden")
-    expect("part-3" in cluster.extend("--since", revisions[2], copy=cluster.folder + "/late").stdout,
-           "later timelines follow a start at a lost revision")
+    late = cluster.extend("--since", revisions[2], copy=cluster.folder + "/late")
+    expect("part-3" in late.stdout, "later timelines follow a start at a lost revision")
     with cluster.serving() as copy:
         expect(read_pages(copy) == revisions[::-1], "also in pages")
 
