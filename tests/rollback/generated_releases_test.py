@@ -175,6 +175,11 @@ def helm_refusals(user, chance):
     for objects, is_exact in (([*old, crd(user), thing], True), ([*old, *files], False),
                               ([config("base"), service("new", 30081)], True)):
         expect(compare_upgrade(user, objects, is_exact) == "refused", "Helm refuses it")
+    quota = user.key("ResourceQuota", "records")
+    user.cluster.create(quota, spec={"hard": {"secrets": "1"}})
+    wait_for("the quota counts", lambda: user.cluster.find(quota)["status"].get("used"))
+    expect(compare_upgrade(user, old, False) == "refused", "Helm cannot store its record")
+    user.run("kubectl delete quota records -n " + user.namespace.name)
     user.run("helm uninstall shop --keep-history -n " + user.namespace.name)
     compare(user, [config("base")], "helm/shop", lambda: "refused" if user.cluster.run(
         "helm upgrade shop shop -n " + user.namespace.name)[0] else None, False)
@@ -358,6 +363,9 @@ def argo_cd_project(user, _):
         objects = [config("base"), one]
         expect(compare(user, objects, "argocd/" + name, lambda objects=objects: sync(
             user, key, objects), False) == "refused", "Argo CD refuses the " + one["kind"])
+    user.run("kubectl delete appproject -n argocd " + name)
+    expect(predict(user, [config("base")], "argocd/" + name)["cluster"][0] == "uncertain",
+           "without its project, an Application is not synced")
 
 
 ROUNDS = {helm: 4, helm_hooks: 1, helm_refusals: 1, argo_cd_sync: 3, argo_cd_child: 2,

@@ -369,6 +369,18 @@ def helm_would_do_more(team):
     expect_no_command("revert helm/shop@3")
 
 
+def helm_would_undo_an_earlier_edit(team):
+    """The target differs from Helm's manifest, to which `helm rollback` would return."""
+    yield
+    if team.cluster.mirror:
+        return
+    team.upgrade(1)
+    team.run("kubectl set env deployment/web HOTFIX=1 -n " + team.name)
+    team.upgrade(2)
+    team.reckon("revert helm/shop@2 --dry-run -n", team.name)
+    team.printed("(correct the values)")
+
+
 def later_version_labels(team):
     yield
     if team.cluster.mirror:
@@ -627,6 +639,7 @@ def argo_deleted_application(team):
 
 HELM = [two_bad_upgrades, failed_and_then_edited, pruned_revision, later_release_with_a_worker,
         undo_that_would_break, edit_by_hand, revert_by_name, helm_would_do_more, adopted_claim,
+        helm_would_undo_an_earlier_edit,
         worker_of_a_failed_revision, records_in_config_maps, revert_is_refused,
         later_version_labels, overwritten_hotfix, hook_that_migrates, release_of_flux,
         set_scaled_by_the_release, set_scaled_by_hand, immutable_settings]

@@ -159,8 +159,8 @@ void exchange_batch_read_record(struct exchange *exchange);
 
 /* -- exchange_batch_project.c ------------------------------------------------------------------ */
 
-/* Set the batch's `project`, if the user may get it. */
-void exchange_batch_read_project(struct exchange *exchange, const struct doc *application);
+/* Set the batch's `project`, if the user may get it. Returns false if it is known to be missing. */
+bool exchange_batch_read_project(struct exchange *exchange, const struct doc *application);
 
 /* Whether the `spec` of an AppProject permits the object's kind and namespace. */
 bool exchange_batch_project_permits(const struct doc *project, const struct rollback_scope *scope);

@@ -12,7 +12,7 @@
 #include "schema/field/field.h"
 #include "state/registry/type_registry.h"
 
-void exchange_batch_read_project(struct exchange *exchange, const struct doc *application)
+bool exchange_batch_read_project(struct exchange *exchange, const struct doc *application)
 {
     const struct bytes name = tree_text(tree_at(application, "spec"), "project");
     const struct bytes home = tree_text(tree_at(application, "status"), "controllerNamespace");
@@ -25,10 +25,13 @@ void exchange_batch_read_project(struct exchange *exchange, const struct doc *ap
     key.namespace = home.size > 0 ? home : GET_TEXT(application, Object.metadata.namespace);
     kind = registry_kind_of(exchange->view, &key);
     object = kind != NULL ? view_get(exchange->view, &key) : NULL;
-    if (object != NULL && exchange_rollback_may_get(exchange, kind, &key) &&
-        exchange_open_object(exchange, kind, object, &project) == ERR_OK) {
+    if (kind == NULL || !exchange_rollback_may_get(exchange, kind, &key)) {
+        return true;
+    }
+    if (object != NULL && exchange_open_object(exchange, kind, object, &project) == ERR_OK) {
         exchange_batch_of(exchange)->project = tree_at(&project, "spec");
     }
+    return object != NULL;
 }
 
 /* A pattern with one "*" is evaluated. For any other wildcard, the result is `otherwise`. */

@@ -11,6 +11,7 @@
 #include "history/releases/helm_payload.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/quantity.h"
 #include "state/registry/type_registry.h"
 #include "state/view_resource.h"
 
@@ -124,6 +125,40 @@ static bool may_read_all(
            exchange_batch_may(exchange, "get", &scope);
 }
 
+static bool is_used_up(const struct doc *quota, const char *name)
+{
+    const struct bytes hard = tree_text(GET(quota, ResourceQuota.status.hard), name);
+    const struct bytes used = tree_text(GET(quota, ResourceQuota.status.used), name);
+    struct quantity limit, amount;
+
+    return quantity_parse(hard, &limit) == ERR_OK && quantity_parse(used, &amount) == ERR_OK &&
+           quantity_compare(&amount, &limit) >= 0;
+}
+
+/* Helm stores its new record first. It may remove an old one before that, but only with a history
+ * limit that is not known here (helm, Create() in pkg/storage/storage.go). */
+static void check_record_quota(struct exchange *exchange, struct bytes storage, bool is_config_map)
+{
+    const struct schema_kind *kind = builtin_kind(KIND_RESOURCE_QUOTA);
+    const struct object *object;
+    struct view_list list;
+    struct doc quota;
+
+    if (view_list_resource(&list, exchange->view, bytes_of(NULL, 0), bytes_of_string(kind->plural),
+            storage) != ERR_OK) {
+        return;
+    }
+    while ((object = view_list_next(&list)) != NULL) {
+        if (exchange_open_object(exchange, kind, object, &quota) == ERR_OK &&
+            (is_used_up(&quota, is_config_map ? "configmaps" : "secrets") ||
+                is_used_up(&quota, is_config_map ? "count/configmaps" : "count/secrets"))) {
+            exchange_batch_add_unchecked(exchange, "release",
+                bytes_of_string("Helm may fail, because a quota has no room for its next record"));
+            return;
+        }
+    }
+}
+
 /* A user who may not read the records is told that deletions may be missing. */
 static struct record_size read_helm(struct exchange *exchange)
 {
@@ -131,7 +166,7 @@ static struct record_size read_helm(struct exchange *exchange)
     struct gitops_record *record = &batch->record;
     const struct bytes storage = find_storage(exchange);
     struct record_size size = {0};
-    struct object_key key;
+    struct object_key key = {0};
 
     if (!may_read_all(exchange, builtin_kind(KIND_SECRET), storage) ||
         !may_read_all(exchange, builtin_kind(KIND_CONFIG_MAP), storage)) {
@@ -156,6 +191,7 @@ static struct record_size read_helm(struct exchange *exchange)
             doc_text("Helm's last manifest cannot be read here, so the release's objects are "
                      "found by their annotations"));
     }
+    check_record_quota(exchange, storage, text_is(key.resource, "configmaps"));
     return size;
 }
 
@@ -175,8 +211,11 @@ void exchange_batch_read_record(struct exchange *exchange)
         gitops_record_read_status(&batch->record, exchange->view, tree_at(&source, "status"));
         batch->prunes_last =
             gitops_record_prunes_last(batch->release.tool, tree_at(&source, "spec"), NULL);
-        if (batch->release.tool == GITOPS_ARGO_CD) {
-            exchange_batch_read_project(exchange, &source);
+        if (batch->release.tool == GITOPS_ARGO_CD &&
+            !exchange_batch_read_project(exchange, &source)) {
+            exchange_batch_add_unchecked(exchange, "release",
+                bytes_of_string(
+                    "Argo CD may refuse the sync, because the AppProject does not exist"));
         }
     }
     if (batch->record.has_unknown_kind) {

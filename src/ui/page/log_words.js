@@ -13,13 +13,16 @@ const WORDS_MAX = 256;
 const FRESH_MS = 30000;
 const TIMEOUT_MS = 3000;
 const WORD = /\w+(?:(?:-|(?<=\d)\.(?=\d))\w+)*/g;
-// The same parts as in word_set.c.
+// As reports_error() in word_set.c.
+const ERROR_WORDS =
+  "abort|already|bad|cannot|caused by|crit|critical|denied|emerg|err|errno|error|exceed|exception|expected|expired|" +
+  "fail|fatal|forbidden|illegal|invalid|malformed|mismatch|missing|must|no such|not|nxdomain|out of|panic|panicked|" +
+  "refused|reject|required|timed out|too|unable|unauthori[sz]ed|unavailable|undefined|unexpected|unknown|" +
+  "unreachable|unrecogni[sz]ed|unsupported|wrong";
+const anyCase = (pattern) => pattern.replace(/\[sz\]|[a-z]/g, (one) => (one.length > 1 ? "[szSZ]" : `[${one}${one.toUpperCase()}]`));
 const ERROR = new RegExp(
-  "abort|already|bad |caused by|crit|denied|emerg|err[:\\] ]|error|exceed|exception|expected|expired|fail|fatal|" +
-    "forbidden|illegal|invalid|malformed|mismatch|missing|must |n't |no such|not |nxdomain|out of |panic|refused|" +
-    "reject|required|timed out|too |unable|unauthori|unavailable|undefined|unknown|unreachable|unrecogni|" +
-    "unsupported|wrong",
-  "i",
+  `(?:(?<![a-z])|(?=[A-Z]))(?!\\w*=)(?:${anyCase(ERROR_WORDS)})(?:${anyCase("s|ed|ing|ure|ures")})?(?![a-z]|(?<=[A-Z])[A-Z])|` +
+    `(?:(?<![a-z])|(?=[A-Z]))${anyCase("err")}(?:${anyCase("or")})?=|${anyCase("n't")} `,
 );
 
 const hash = (word) => [...word].reduce((sum, letter) => Math.imul(sum ^ letter.charCodeAt(0), 16777619) >>> 0, 2166136261);

@@ -87,19 +87,60 @@ static bool has_at(struct bytes line, size_t at, const char *part)
     return *part == '\0';
 }
 
-/* The parts match in any case, and also inside a word, as in "ValueError". */
+static bool is_small(uint8_t byte)
+{
+    return byte >= 'a' && byte <= 'z';
+}
+
+static bool is_word_end(struct bytes line, size_t at)
+{
+    return at == line.size || !is_small(lower(line.base[at])) ||
+           (is_small(line.base[at - 1]) && !is_small(line.base[at]));
+}
+
+static bool is_key(struct bytes line, size_t at)
+{
+    while (at < line.size && is_plain(line.base[at])) {
+        at++;
+    }
+    return at < line.size && line.base[at] == '=';
+}
+
+/* Whether `word` is at `at`, with one of the usual endings. A capital begins a word too, as in
+ * "ValueError". A setting such as "fail_fast=true" is no error, but "error=..." is. */
+static bool has_word_at(struct bytes line, size_t at, const char *word)
+{
+    static const char *const endings[] = {"", "s", "ed", "ing", "ure", "ures"};
+    const size_t end = at + strlen(word);
+
+    if (!has_at(line, at, word) ||
+        (at > 0 && is_small(line.base[at - 1]) && is_small(line.base[at])) ||
+        (is_key(line, at) && !(has_at(line, at, "err=") || has_at(line, at, "error=")))) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+        const size_t next = end + strlen(endings[i]);
+
+        if (has_at(line, end, endings[i]) && is_word_end(line, next)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool reports_error(struct bytes line)
 {
-    static const char *const parts[] = {"abort", "already", "bad ", "caused by", "crit", "denied",
-        "emerg", "err:", "err]", "err ", "error", "exceed", "exception", "expected", "expired",
-        "fail", "fatal", "forbidden", "illegal", "invalid", "malformed", "mismatch", "missing",
-        "must ", "n't ", "no such", "not ", "nxdomain", "out of ", "panic", "refused", "reject",
-        "required", "timed out", "too ", "unable", "unauthori", "unavailable", "undefined",
-        "unknown", "unreachable", "unrecogni", "unsupported", "wrong"};
+    static const char *const words[] = {"abort", "already", "bad", "cannot", "caused by", "crit",
+        "critical", "denied", "emerg", "err", "errno", "error", "exceed", "exception", "expected",
+        "expired", "fail", "fatal", "forbidden", "illegal", "invalid", "malformed", "mismatch",
+        "missing", "must", "no such", "not", "nxdomain", "out of", "panic", "panicked", "refused",
+        "reject", "required", "timed out", "too", "unable", "unauthorised", "unauthorized",
+        "unavailable", "undefined", "unexpected", "unknown", "unreachable", "unrecognised",
+        "unrecognized", "unsupported", "wrong"};
 
     for (size_t at = 0; at < line.size; at++) {
-        for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-            if (has_at(line, at, parts[i])) {
+        for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+            if (has_word_at(line, at, words[i]) || has_at(line, at, "n't ")) {
                 return true;
             }
         }

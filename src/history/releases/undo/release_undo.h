@@ -128,7 +128,4 @@ const struct object *release_undo_rival(const struct view *view, const struct ob
 /* A warning if `record` is Helm's and shows an operation that has not ended; else empty. */
 struct bytes release_undo_pending(struct tree *tree, const struct object *record);
 
-/* The command that makes Helm return to `record`; empty unless it is Helm's and deployed. */
-struct bytes release_undo_helm_command(struct tree *tree, const struct object *record);
-
 #endif

@@ -73,11 +73,8 @@ struct bytes release_undo_pending(struct tree *tree, const struct object *record
         (unsigned long long)object_created_revision(record) - 1);
 }
 
-struct bytes release_undo_helm_command(struct tree *tree, const struct object *record)
+static struct bytes rollback_command(struct tree *tree, const struct object *record)
 {
-    if (!is_deployed(record)) {
-        return bytes_of(NULL, 0);
-    }
     return text_format(tree->arena, "%s rollback %.*s %llu -n %.*s",
         release_undo_helm_program(object_key_encoded(record)),
         TEXT_OF(shell_quote(release_helm_record_of(record).name, tree->arena)),
@@ -177,7 +174,7 @@ static struct release_belief belief_of_helm(struct tree *tree, const struct rele
         then.deployed != NULL && then.deployed == then.latest &&
         object_map_get(view_map(views->planned), object_key_encoded(then.deployed)) != NULL) {
         text = text_format(tree->arena, "%.*s; to make Helm agree, run: %.*s", TEXT_OF(text),
-            TEXT_OF(release_undo_helm_command(tree, then.deployed)));
+            TEXT_OF(rollback_command(tree, then.deployed)));
     } else {
         text =
             text_format(tree->arena, "%.*s; correct the values or the chart first", TEXT_OF(text));

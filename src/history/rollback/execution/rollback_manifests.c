@@ -182,21 +182,16 @@ static struct doc patch_of(struct tree *tree, const struct rollback_step *step)
     return diff_patch(tree, step->kind, &step->old, &wanted, DIFF_PATCH_WRITABLE);
 }
 
-/* An upgrade rewrites the Secret of the release that was deployed. Helm can still return to it. */
+/* An upgrade rewrites the Secret of the release that was deployed. A revert leaves it alone. */
 static struct doc explain_obstacle(
     struct tree *tree, const struct rollback_step *step, const char *obstacle)
 {
-    const struct bytes command = step->verb == ROLLBACK_RESTORE
-                                     ? release_undo_helm_command(tree, step->then)
-                                     : bytes_of(NULL, 0);
-
-    if (command.size == 0) {
+    if (step->verb != ROLLBACK_RESTORE || !release_is_helm_record(step->then)) {
         return doc_text(obstacle);
     }
     return tree_format(tree,
-        "%s; name the objects outside this Helm release; unless later revisions added claims, "
-        "which Helm would delete, for the release run: %.*s",
-        obstacle, TEXT_OF(command));
+        "%s; name the objects outside this Helm release, and undo its upgrades with reckon revert",
+        obstacle);
 }
 
 struct doc rollback_manifests_request(struct tree *tree, const struct rollback_step *step)

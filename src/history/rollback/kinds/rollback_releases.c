@@ -3,11 +3,13 @@
 #include "history/rollback/rollback_impl.h"
 
 #include "base/auto.h"
+#include "base/doc_msgpack.h"
 #include "base/map.h"
 #include "base/pack.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "history/releases/undo/release_undo.h"
+#include "history/replay/authors/authorship.h"
 #include "schema/field/field.h"
 #include "state/registry/type_registry.h"
 
@@ -128,6 +130,31 @@ static enum err find_reverted(struct rollback_planner *planner, struct map *reve
     return err;
 }
 
+/* Whether somebody else than Helm has set a field, so that the object may differ from Helm's
+ * manifest. Kubernetes' own components count only if they scale. */
+static bool is_edited(struct tree *tree, const struct object *object)
+{
+    struct doc entries;
+
+    if (doc_msgpack_decode(
+            value_of(object, "metadata", "managedFields"), tree->arena, &entries, NULL) != ERR_OK) {
+        return object_peek_has(object, "metadata", "managedFields");
+    }
+    FOR_EACH (entry, &entries) {
+        const struct bytes manager = GET_TEXT(entry, ManagedFieldsEntry.manager);
+        const struct doc *fields = GET(entry, ManagedFieldsEntry.fieldsV1);
+        const uint32_t others = (doc_get(fields, bytes_of_string("f:metadata")) != NULL) +
+                                (doc_get(fields, bytes_of_string("f:status")) != NULL);
+
+        if (tree_count(fields) > others && !text_is(manager, "helm") &&
+            (!authorship_is_component(manager) ||
+                TEXT_IS(entry, ManagedFieldsEntry.subresource, "scale"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Add the object's release to `partial` if Helm would do more to the object than the plan does. */
 static enum err examine(struct rollback_planner *planner, const struct map *reverted,
     const struct object *then, const struct object *now, struct map *partial)
@@ -135,16 +162,16 @@ static enum err examine(struct rollback_planner *planner, const struct map *reve
     const struct object *object = now != NULL ? now : then;
     const struct arena_mark mark = arena_mark(planner->tree->arena);
     struct object_owner controller;
-    struct bytes owner;
+    const struct bytes owner = release_undo_owner(planner->tree, object);
+    struct bytes label;
 
-    if (!is_changed(then, now) || object_peek_controller(object, &controller) ||
-        object_peek_label(object, bytes_of_string("endpoints.kubernetes.io/managed-by"), &owner)) {
-        return ERR_OK;
-    }
-    owner = release_undo_owner(planner->tree, object);
     if (owner.size > 0 && map_get(partial, owner) == NULL &&
-        (map_get(reverted, object_key_encoded(object)) == NULL ||
-            (then != NULL && release_undo_is_adopted(planner->tree, GITOPS_HELM, then, object)))) {
+        !object_peek_controller(object, &controller) &&
+        !object_peek_label(object, bytes_of_string("endpoints.kubernetes.io/managed-by"), &label) &&
+        ((then != NULL && is_edited(planner->tree, then)) ||
+            (is_changed(then, now) && (map_get(reverted, object_key_encoded(object)) == NULL ||
+                                          (then != NULL && release_undo_is_adopted(planner->tree,
+                                                               GITOPS_HELM, then, object)))))) {
         return map_set(partial, owner, planner);
     }
     arena_release(planner->tree->arena, mark);

@@ -42,6 +42,25 @@ TEST(only_the_words_of_errors_are_kept)
     assert_false(word_set_has_any(&set, TEXT("starting frankfurt"), TEXT("")));
 }
 
+TEST(a_part_of_a_word_or_a_setting_is_no_error)
+{
+    static const char *const lines[] = {"failover enabled", "Failover NOTICE", "fail_fast=true",
+        "criteria=3 tool notes", "invalid=0 merry"};
+    static const char *const errors[] = {
+        "x failed", "FAILURES: 1", "msg=x err=\"y\"", "ERR_INVALID_ARG", "NullPointerException"};
+
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        struct word_set harmless = {0}, error = {0};
+
+        word_set_add(&harmless, TEXT(lines[i]));
+        word_set_keep_errors(&harmless);
+        assert_int_equal(harmless.count, 0);
+        word_set_add(&error, TEXT(errors[i]));
+        word_set_keep_errors(&error);
+        assert_int_not_equal(error.count, 0);
+    }
+}
+
 TEST(a_full_set_ignores_further_words)
 {
     struct word_set set = {0};
