@@ -116,6 +116,23 @@ metadata: {name: frozen}
 immutable: {{ ne .Values.disk "" }}
 data: {build: "{{ .Values.build }}"}
 """
+IDLE = """
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: idle}
+spec:
+  replicas: {{ .Values.idle }}
+  selector: {matchLabels: {app: idle}}
+  template:
+    metadata: {labels: {app: idle}}
+    spec: {containers: [{name: main, image: "test.example/idle:1"}]}
+"""
+DOOR = """
+apiVersion: v1
+kind: Service
+metadata: {name: "door-{{ .Values.build }}"}
+spec: {type: NodePort, ports: [{port: 80, nodePort: {{ .Values.port }} }]}
+"""
 COMMAND = re.compile(r"^  (fix|suspend|undo|then): +(.*)$", re.MULTILINE)
 SELF_HEAL = {"automated": {"selfHeal": True, "prune": True}}
 
@@ -186,6 +203,19 @@ class Team(User):
         self.commit(build, disk)
         self.await_sync()
         self.await_build(build, not disk)
+
+    def scale(self, kind, name, replicas):
+        key = self.key(kind, name)
+        self.run("kubectl scale %s --replicas %d" % (key, replicas))
+        self.wait(key, lambda one: one["status"].get("readyReplicas") == replicas)
+        self.mark(key)
+
+    def expect_refusal(self, reason, error):
+        """There is no fix, and Helm shows that it would fail."""
+        expect("fix" not in dict(self.diagnose("helm/shop@2")), "no fix")
+        self.printed("(%s)" % reason)
+        code, output = self.cluster.run("helm rollback shop 1 -n " + self.name)
+        expect(code != 0 and error in output, "Helm fails: " + output)
 
     def diagnose(self, release, key=None):
         """The printed commands, each with its label."""
@@ -447,10 +477,101 @@ def immutable_settings(team):
     team.upgrade(1)
     team.upgrade(2, "ssd")
     yield
+    team.expect_refusal("of configmap/frozen cannot be changed back", "immutable")
+
+
+def default_strategy(team):
+    team.upgrade(1)
+    (team.chart / "templates/all.yaml").write_text(re.sub(".*Recreate.*", "", TEMPLATE))
+    team.run("helm upgrade shop %s -n %s --set build=2,disk=ssd" % (team.chart, team.name))
+    team.run("kubectl delete replicaset --all -n " + team.name)  # Ends the old pod.
+    yield
+    team.expect_refusal("would keep spec.strategy.rollingUpdate", "may not be specified")
+
+
+def new_selector(team):
+    """The Deployment was deleted by hand, because its selector is immutable."""
+    team.upgrade(1)
+    team.delete(team.web)
+    (team.chart / "templates/all.yaml").write_text(TEMPLATE.replace("app: web", "app: site"))
+    team.upgrade(2, "ssd")
+    yield
+    team.expect_refusal("spec.selector of deployment/web cannot be changed back", "immutable")
+
+
+def renamed_service(team):
+    (team.chart / "templates/door.yaml").write_text(DOOR)
+    team.upgrade(1, flags="--set port=30080")
+    team.delete(team.key("Service", "door-1"))
+    team.upgrade(2, "ssd", "--set port=30080")
+    yield
+    team.expect_refusal("service/door-2 has the node port 30080", "already allocated")
+
+
+def adopted_edit(team):
+    """The release shares the field with the person who scaled the workload."""
+    (team.chart / "templates/idle.yaml").write_text(IDLE)
+    team.upgrade(1, flags="--set idle=1")
+    team.scale("Deployment", "idle", 2)
+    team.upgrade(2, "ssd", "--set idle=2")
+    yield
+    team.follow_first("helm/shop@2", "fix")
+    team.await_build(1)
+
+
+def adopted_start(team):
+    (team.chart / "templates/idle.yaml").write_text(IDLE)
+    team.upgrade(1, flags="--set idle=0 --server-side=false")
+    team.scale("Deployment", "idle", 1)
+    team.upgrade(2, "ssd", "--set idle=1")
+    yield
     expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
-    team.printed("(of configmap/frozen cannot be changed back)")
+    team.printed("(would stop deployment/idle)")
+    team.run("helm rollback shop 1 -n " + team.name)
+    expect(team.cluster.find(team.key("Deployment", "idle"))["spec"]["replicas"] == 0, "it stops")
+
+
+def client_side_target(team):
+    """Revision 1 cannot be forced. The fix also stops what was started after the release."""
+    (team.chart / "templates/idle.yaml").write_text(IDLE)
+    team.upgrade(1, flags="--set idle=0 --server-side=false")
+    team.upgrade(2, "ssd", "--set idle=0 --server-side=true --force-conflicts")
+    team.scale("Deployment", "idle", 1)
+    yield
+    fix = dict(team.diagnose("helm/shop@2"))["fix"]
+    note = team.output
+    team.follow("fix", fix)
+    team.await_build(1)
+    expect(team.cluster.find(team.key("Deployment", "idle"))["spec"]["replicas"] == 0, "it stops")
+    expect("this would stop deployment/idle" in note, "a note")
+
+
+def rollback_with_a_conflict(team):
+    team.upgrade(1)
+    team.upgrade(2, "ssd")
+    team.run("kubectl scale %s --replicas 2" % (team.web,))
     code, output = team.cluster.run("helm rollback shop 1 -n " + team.name)
-    expect(code != 0 and "immutable" in output, "Helm fails: " + output)
+    expect(code != 0 and "conflict" in output, "Helm fails: " + output)
+    team.break_settings()  # A mirror that has this later change also has the failure.
+    yield
+    team.follow_first("helm/shop@2", "fix")
+    team.await_build(1)
+
+
+def hidden_set(team):
+    """The user cannot see what makes the fix delete a claim."""
+    if team.cluster.mirror:
+        return
+    team.run("kubectl create role reader --verb get,list -n {0} --resource pods,deployments,"
+             "replicasets,configmaps,secrets && kubectl create rolebinding reader --role reader "
+             "--serviceaccount {0}:default -n {0} && kubectl create clusterrolebinding {0} "
+             "--clusterrole reckon:past --serviceaccount {0}:default".format(team.name))
+    steps = set_scaled_by_the_release(team)
+    yield next(steps)
+    team.diagnose("helm/shop@2")
+    team.run("reckon incidents -n %s --kubeconfig %s" % (team.name, team.kubeconfig(team.account)))
+    team.printed("(note: .*could not tell whether this deletes data)")
+    next(steps, None)
 
 
 def worker_of_a_failed_revision(team):
@@ -616,6 +737,23 @@ def argo_new_child(team):
     team.printed("(would delete persistentvolumeclaim/data)")
 
 
+def argo_ignored_replicas(team):
+    (team.chart / "templates/db.yaml").write_text(SHARDS.replace("{{ .Values.shards }}", "1"))
+    team.commit(1)
+    team.cluster.create(team.application, spec={
+        **team.spec({**SELF_HEAL, "syncOptions": ["RespectIgnoreDifferences=true"]}),
+        "ignoreDifferences": [
+            {"group": "apps", "kind": "StatefulSet", "jsonPointers": ["/spec/replicas"]}]})
+    team.await_build(1)
+    team.sync(2, "ssd")
+    team.scale("StatefulSet", "db", 2)
+    yield
+    team.follow_first(team.argo_release(), "fix")
+    expect_lasting(team, 1)
+    expect(team.cluster.find(team.key("StatefulSet", "db"))["spec"]["replicas"] == 2, "2 replicas")
+    team.expect_exists(team.key("PersistentVolumeClaim", "data-db-1"))
+
+
 def argo_deleted_application(team):
     """A default mirror knows no author of a deletion."""
     team.commit(1)
@@ -642,9 +780,11 @@ HELM = [two_bad_upgrades, failed_and_then_edited, pruned_revision, later_release
         helm_would_undo_an_earlier_edit,
         worker_of_a_failed_revision, records_in_config_maps, revert_is_refused,
         later_version_labels, overwritten_hotfix, hook_that_migrates, release_of_flux,
-        set_scaled_by_the_release, set_scaled_by_hand, immutable_settings]
+        set_scaled_by_the_release, set_scaled_by_hand, immutable_settings, default_strategy,
+        renamed_service, adopted_edit, adopted_start, client_side_target, rollback_with_a_conflict,
+        hidden_set, new_selector]
 ARGO_CD = [argo_merged_commit, argo_parameter, argo_manual_sync, argo_application_set,
-           argo_deleted_application, argo_new_child]
+           argo_deleted_application, argo_new_child, argo_ignored_replicas]
 
 
 def main(reckon, *words):

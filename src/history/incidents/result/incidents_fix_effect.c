@@ -205,6 +205,15 @@ static struct verdict judge(struct effect *effect)
     if (attempt == NULL) {
         return (struct verdict){0};
     }
+    /* An attempt that forced the conflict would have ended it, unless that update was refused. */
+    if (attempt->result == RELEASE_FAILED && undo->forces) {
+        release_undo_note(&effect->search->tree, effect->undo,
+            text_format(arena,
+                "helm rollback has already failed as %.*s, and will fail again unless a conflict "
+                "was the reason",
+                TEXT_OF(release_format(attempt, RELEASE_SHORT, arena))));
+        return (struct verdict){0};
+    }
     /* One that succeeded may have returned to another revision. Only its record's values say. */
     return (struct verdict){
         text_format(arena, "helm rollback has already run as %.*s, and did not restore %.*s",

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/try.h"
 #include "history/releases/gitops_tracking_record.h"
+#include "history/rollback/plan/doc_path.h"
 #include "history/rollback/plan/rollback_merge.h"
 #include "history/rollback/plan/rollback_replacement.h"
 #include "history/rollback/scope/rollback_managers.h"
@@ -22,7 +23,7 @@
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 
-enum { STEPS_MAX = 1024 };
+enum { STEPS_MAX = 1024, PATH_SIZE_MAX = 256 };
 
 struct reversal {
     struct incident_search *search;
@@ -33,6 +34,7 @@ struct reversal {
     struct object_map then, now; /* The release's objects at the target, and at present. */
     struct rollback plan;
     bool may_cascade; /* A step can make a controller delete a claim. */
+    bool may_ignore;  /* Argo CD may leave a field as it is that a step changes. */
 };
 
 static void reversal_deinit(struct reversal *reversal)
@@ -73,9 +75,29 @@ static void add_object(struct reversal *reversal, struct bytes key, uint64_t rev
     incidents_put(&reversal->now, key, now);
 }
 
-/* The tool also resets what the reverted releases did not touch. That matters for data if somebody
- * has scaled up a StatefulSet, or expanded a claim. */
-static void add_unchanged(struct reversal *reversal, enum builtin kind)
+/* A member that somebody deleted to make way for the release is still in the earlier manifest. */
+static void add_changed(struct reversal *reversal, struct bytes key)
+{
+    const struct release_undo *undo = reversal->undo;
+    struct tree *tree = &reversal->plan.tree;
+    AUTO(object_release) struct object *earlier = NULL;
+    const struct object *now;
+
+    add_object(reversal, key, undo->target);
+    now = object_map_get(&reversal->now, key);
+    if (now == NULL || undo->deployed == 0 || object_map_get(&reversal->then, key) != NULL) {
+        return;
+    }
+    earlier = get(reversal, key, undo->deployed);
+    if (earlier != NULL && !release_undo_is_adopted(tree, undo->settings.tool, earlier, now)) {
+        incidents_put(&reversal->then, key, earlier);
+    }
+}
+
+/* The tool also resets what the reverted releases did not touch. That matters if somebody has
+ * scaled up or resumed a workload, expanded a claim, or deleted a Service to free its node port.
+ * The members are those that exist at `revision`. */
+static void add_unchanged(struct reversal *reversal, enum builtin kind, uint64_t revision)
 {
     const struct release_undo *undo = reversal->undo;
     const struct bytes key = reversal->cause->deployed_key;
@@ -92,7 +114,7 @@ static void add_unchanged(struct reversal *reversal, enum builtin kind)
     if (owner.size == 0) {
         return;
     }
-    incidents_load(reversal->search, kind, namespace, reversal->reader.now, &objects);
+    incidents_load(reversal->search, kind, namespace, revision, &objects);
     incidents_seek(&cursor, &objects, kind, namespace);
     while ((object = incidents_next(&cursor)) != NULL) {
         if (object_created_revision(object) <= undo->target &&
@@ -117,12 +139,73 @@ static void add_objects(struct reversal *reversal)
              j < changes.count && reversal->then.count + reversal->now.count <= 2 * STEPS_MAX;
              j++) {
             if (changes.items[j].role == RELEASE_MEMBER) {
-                add_object(reversal, changes.items[j].key, undo->target);
+                add_changed(reversal, changes.items[j].key);
             }
         }
     }
-    add_unchanged(reversal, KIND_STATEFUL_SET);
-    add_unchanged(reversal, KIND_PERSISTENT_VOLUME_CLAIM);
+    add_unchanged(reversal, KIND_DEPLOYMENT, reversal->reader.now);
+    add_unchanged(reversal, KIND_STATEFUL_SET, reversal->reader.now);
+    add_unchanged(reversal, KIND_CRON_JOB, reversal->reader.now);
+    add_unchanged(reversal, KIND_PERSISTENT_VOLUME_CLAIM, reversal->reader.now);
+    add_unchanged(reversal, KIND_SERVICE, undo->deployed != 0 ? undo->deployed : undo->target);
+}
+
+/* -- Fields that Argo CD ignores --------------------------------------------------------------- */
+
+/* argo-cd, docs/user-guide/diffing.md. Of the patterns, only "*" is understood. */
+static bool is_selected(const struct doc *rule, const struct rollback_step *step)
+{
+    const struct bytes group = tree_text(rule, "group"), kind = tree_text(rule, "kind");
+    const struct bytes name = tree_text(rule, "name"), namespace = tree_text(rule, "namespace");
+
+    return (text_is(group, "*") || bytes_are_equal(group, step->key.group)) &&
+           (text_is(kind, "*") || text_is(kind, step->kind->kind)) &&
+           (name.size == 0 || bytes_are_equal(name, step->key.name)) &&
+           (namespace.size == 0 || bytes_are_equal(namespace, step->key.namespace));
+}
+
+/* Keep the live value at a JSON pointer or jq path. False unless that leads through objects to a
+ * value. */
+static bool keep_field(
+    struct tree *tree, struct rollback_step *step, struct bytes text, uint8_t separator)
+{
+    char path[PATH_SIZE_MAX] = {0};
+    const struct doc *live;
+
+    if (text.size < 2 || text.size > sizeof path || text.base[0] != separator) {
+        return false;
+    }
+    for (size_t i = 1; i < text.size; i++) {
+        path[i - 1] = (char)(text.base[i] == separator ? ' ' : text.base[i]);
+    }
+    live = doc_path_get(&step->old, path);
+    if (live != NULL) {
+        doc_path_set(tree, &step->wanted, path, live);
+    }
+    return live != NULL;
+}
+
+/* Returns whether a rule for this object is not understood. */
+static bool keep_ignored(struct reversal *reversal, struct rollback_step *step)
+{
+    struct tree *tree = &reversal->plan.tree;
+    bool has_unknown = false;
+
+    FOR_EACH (rule, &reversal->undo->ignored) {
+        if (!is_selected(rule, step)) {
+            continue;
+        }
+        has_unknown |= tree_count(tree_at(rule, "managedFieldsManagers")) > 0;
+        FOR_EACH (path, tree_at(rule, "jsonPointers")) {
+            has_unknown |=
+                path->type != DOC_STRING || !keep_field(tree, step, doc_bytes(path), '/');
+        }
+        FOR_EACH (path, tree_at(rule, "jqPathExpressions")) {
+            has_unknown |=
+                path->type != DOC_STRING || !keep_field(tree, step, doc_bytes(path), '.');
+        }
+    }
+    return has_unknown;
 }
 
 /* -- The plan ---------------------------------------------------------------------------------- */
@@ -200,6 +283,150 @@ static enum err validate(struct reversal *reversal, const struct rollback_step *
     return ERR_OK;
 }
 
+static bool is_server_side(const struct reversal *reversal, const struct doc *object)
+{
+    FOR_EACH (entry, GET_LIST(object, Object.metadata.managedFields)) {
+        if (TEXT_IS(entry, ManagedFieldsEntry.operation, "Apply") &&
+            gitops_tracking_is_manager(
+                reversal->undo->settings.tool, GET_TEXT(entry, ManagedFieldsEntry.manager))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Server-side apply does not remove a default, because nobody owns it, and the strategy Recreate
+ * forbids this one. */
+static void check_strategy(
+    struct reversal *reversal, const struct rollback_step *step, const struct doc *then)
+{
+    struct doc fields = doc_object();
+
+    if (step->kind->builtin != KIND_DEPLOYMENT ||
+        !TEXT_IS(&step->wanted, Deployment.spec.strategy.type, "Recreate") ||
+        !HAS(&step->wanted, Deployment.spec.strategy.rollingUpdate) ||
+        !is_server_side(reversal, then)) {
+        return;
+    }
+    add_tool_fields(reversal, &step->old, &fields);
+    if (doc_path_get(&fields, "f:spec f:strategy f:rollingUpdate") == NULL &&
+        !is_recreated(reversal, step)) {
+        refuse(reversal, text_format(reversal->search->tree.arena,
+                             "reverting the release would fail, because %.*s would keep "
+                             "spec.strategy.rollingUpdate, which the strategy Recreate forbids",
+                             TEXT_OF(name_of(reversal, object_key_encoded(step->now)))));
+    }
+}
+
+static bool has_node_port(const struct doc *service, int64_t number)
+{
+    FOR_EACH (port, GET_LIST(service, Service.spec.ports)) {
+        if (GET_INT(port, ServicePort.nodePort) == number) {
+            return true;
+        }
+    }
+    return GET_INT(service, Service.spec.healthCheckNodePort) == number;
+}
+
+/* Helm and Flux prune last, so a Service that they would delete still has its port. Argo CD prunes
+ * first. Between two Services that both stay, the order of the updates decides. */
+static void check_node_port(struct reversal *reversal, int64_t number)
+{
+    struct incident_search *search = reversal->search;
+    const struct release_undo *undo = reversal->undo;
+    const struct bytes everywhere = {0};
+    AUTO(object_map_deinit) struct object_map services = {0};
+    struct incident_cursor cursor;
+    const struct object *object;
+
+    incidents_load(search, KIND_SERVICE, everywhere, reversal->reader.now, &services);
+    incidents_seek(&cursor, &services, KIND_SERVICE, everywhere);
+    while ((object = incidents_next(&cursor)) != NULL) {
+        const struct bytes key = object_key_encoded(object);
+        const bool stays = object_map_get(&reversal->then, key) != NULL;
+        const bool is_pruned =
+            !stays && undo->settings.prunes && object_map_get(&reversal->now, key) != NULL;
+        struct doc service;
+
+        arena_reset(&search->scratch);
+        service = incidents_doc(object, &search->scratch);
+        if (has_node_port(&service, number) &&
+            incidents_may_read(search, key, reversal->reader.now) &&
+            !(is_pruned && undo->settings.tool == GITOPS_ARGO_CD)) {
+            refuse(reversal,
+                text_format(search->tree.arena,
+                    "reverting the release %s fail, because %.*s has the node port %lld",
+                    stays ? "may" : "would", TEXT_OF(name_of(reversal, key)), (long long)number));
+            return;
+        }
+    }
+}
+
+/* A node port that the tool did not own was allocated, and is not in the manifest. */
+static void check_node_ports(
+    struct reversal *reversal, const struct rollback_step *step, const struct doc *then)
+{
+    struct doc fields = doc_object();
+    const struct doc *ports;
+
+    if (step->kind->builtin != KIND_SERVICE) {
+        return;
+    }
+    add_tool_fields(reversal, then, &fields);
+    ports = doc_path_get(&fields, "f:spec f:ports");
+    FOR_EACH (port, ports != NULL ? GET_LIST(then, Service.spec.ports) : NULL) {
+        const int64_t number = GET_INT(port, ServicePort.nodePort);
+        const struct bytes item = text_format(&reversal->arena,
+            "k:{\"port\":%lld,\"protocol\":\"%.*s\"}", (long long)GET_INT(port, ServicePort.port),
+            TEXT_OF(GET_TEXT(port, ServicePort.protocol)));
+
+        if (number != 0 && doc_path_get(doc_get(ports, item), "f:nodePort") != NULL &&
+            (step->now == NULL || !has_node_port(&step->old, number))) {
+            check_node_port(reversal, number);
+        }
+    }
+}
+
+static bool is_stopped(const struct rollback_step *step, const struct doc *object)
+{
+    switch (step->kind->builtin) {
+    case KIND_DEPLOYMENT:
+        return GET_INT(object, Deployment.spec.replicas) == 0;
+    case KIND_STATEFUL_SET:
+        return GET_INT(object, StatefulSet.spec.replicas) == 0;
+    case KIND_CRON_JOB:
+        return tree_is_true(GET(object, CronJob.spec), "suspend");
+    default:
+        return false;
+    }
+}
+
+/* A workload that ran before the reverted releases must keep running. One that has only been
+ * started since may stop. */
+static void check_stop(struct reversal *reversal, const struct rollback_step *step)
+{
+    struct incident_search *search = reversal->search;
+    const struct bytes key = object_key_encoded(step->now);
+    const char *verb = reversal->may_ignore ? "may" : "would";
+    AUTO(object_release) struct object *before = NULL;
+
+    if (!is_stopped(step, &step->wanted) || is_stopped(step, &step->old) ||
+        reversal->undo->command.size == 0) {
+        return;
+    }
+    before = get(reversal, key, reversal->undo->target);
+    if (incidents_would_stop(search, before, step->then)) {
+        refuse(
+            reversal, text_format(search->tree.arena,
+                          "reverting the release %s stop %.*s, which was started outside the tool",
+                          verb, TEXT_OF(name_of(reversal, key))));
+    } else {
+        release_undo_note(&search->tree, reversal->undo,
+            text_format(
+                search->tree.arena, "this %s stop %.*s", verb, TEXT_OF(name_of(reversal, key))));
+    }
+}
+
 static bool may_cascade(const struct rollback_step *step)
 {
     if (step->verb == ROLLBACK_DELETE) {
@@ -227,6 +454,7 @@ static enum err add_step(
     if (now == NULL) {
         step.verb = ROLLBACK_UNDELETE;
         TRY(open_object(reversal, step.kind, then, &step.wanted));
+        check_node_ports(reversal, &step, &step.wanted);
     } else if (then == NULL) {
         step.verb = ROLLBACK_DELETE;
         TRY(open_object(reversal, step.kind, now, &step.old));
@@ -234,13 +462,20 @@ static enum err add_step(
             return ERR_OK;
         }
     } else {
+        bool may_ignore;
+
         TRY(open_object(reversal, step.kind, now, &step.old));
         TRY(open_object(reversal, step.kind, then, &was));
         step.wanted = find_wanted(reversal, &step, &was);
+        may_ignore = keep_ignored(reversal, &step);
         if (doc_is_equal(&step.wanted, &step.old)) {
             return reversal->plan.tree.err;
         }
+        reversal->may_ignore |= may_ignore;
         TRY(validate(reversal, &step));
+        check_strategy(reversal, &step, &was);
+        check_node_ports(reversal, &step, &was);
+        check_stop(reversal, &step);
     }
     reversal->may_cascade |= may_cascade(&step);
     reversal->plan.steps[reversal->plan.count++] = step;
@@ -315,7 +550,7 @@ static void read_consequences(struct reversal *reversal)
     if (lost != NULL) {
         refuse(reversal,
             text_format(search->tree.arena, "reverting the release %s delete %.*s, which is in use",
-                plan->is_incomplete ? "may" : "would",
+                plan->is_incomplete || reversal->may_ignore ? "may" : "would",
                 TEXT_OF(name_of(reversal, object_key_encoded(lost)))));
     } else if (at_risk != NULL) {
         release_undo_note(&search->tree, reversal->undo,
@@ -340,6 +575,21 @@ static void note_sources(struct reversal *reversal)
     }
 }
 
+/* This depends only on the permissions, and so says nothing about hidden objects. */
+static void note_unreadable(struct reversal *reversal)
+{
+    struct incident_search *search = reversal->search;
+    const struct bytes namespace = incidents_parts(reversal->cause->deployed_key).namespace;
+    const uint64_t target = reversal->undo->target;
+
+    if (!incidents_may_list(search, KIND_STATEFUL_SET, namespace, target) ||
+        !incidents_may_list(search, KIND_PERSISTENT_VOLUME_CLAIM, namespace, target)) {
+        release_undo_note(&search->tree, reversal->undo,
+            bytes_of_string("could not tell whether this deletes data, because you may not read "
+                            "all StatefulSets and claims"));
+    }
+}
+
 void incidents_evaluate_fix(struct incident_search *search, const struct incident_candidate *cause,
     struct release_undo *undo)
 {
@@ -356,6 +606,7 @@ void incidents_evaluate_fix(struct incident_search *search, const struct inciden
     enum err err;
 
     tree_init(&reversal.plan.tree, &reversal.arena);
+    note_unreadable(&reversal);
     add_objects(&reversal);
     err = make_plan(&reversal);
     if (undo->command.size == 0 || (err == ERR_OK && reversal.plan.count == 0)) {

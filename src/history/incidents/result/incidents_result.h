@@ -62,8 +62,8 @@ void incidents_offer_fix(struct incident_search *search, const struct incident *
 void incidents_check_fix(struct incident_search *search, const struct incident_candidate *cause,
     bool has_undo, struct release_undo *undo);
 
-/* incidents_fix_plan.c: remove the tool's command if the API server would refuse it, or if a
- * controller would then delete data or a workload, and note why. Resets `scratch`. */
+/* incidents_fix_plan.c: remove the tool's command if the API server would refuse it, or if it
+ * would stop a workload or make a controller delete data, and note why. Resets `scratch`. */
 void incidents_evaluate_fix(struct incident_search *search, const struct incident_candidate *cause,
     struct release_undo *undo);
 

@@ -38,6 +38,9 @@ struct release_undo {
     struct bytes note;
     bool is_synchronous; /* The objects are restored when `command` returns. */
     bool has_values;     /* `command` contains values of fields. */
+    bool forces;         /* `command` overrides a conflict with another field manager. */
+    /* The Application's ignoreDifferences, if a sync leaves those fields as they are; else null. */
+    struct doc ignored;
     /* Whether the tool then deletes new objects, for gitops_tracking_why_kept(). */
     struct gitops_release settings;
     uint64_t target; /* The revision of the state that it returns to. */

@@ -4,6 +4,7 @@
 
 #include "base/auto.h"
 #include "base/text_match.h"
+#include "history/releases/gitops_tracking_impl.h"
 #include "schema/field/field.h"
 
 enum { VERSIONS_MAX = 16, PATCH_DEPTH_MAX = 4, COMMIT_SIZE = 40, COMMIT_SHA256_SIZE = 64 };
@@ -346,6 +347,11 @@ void release_undo_argo_cd(const struct release_undo_request *request, const stru
         undo->note = bytes_of_string(
             good == NULL ? "Argo CD has no earlier sync" : "the Application is deleted");
         return;
+    }
+    /* See argo-cd controller/sync.go, normalizeTargetResources(). */
+    if (text_is(gitops_option_of_application(&spec, "RespectIgnoreDifferences"), "true") &&
+        tree_at(&spec, "ignoreDifferences") != NULL) {
+        undo->ignored = *tree_at(&spec, "ignoreDifferences");
     }
     if (release_undo_is_automated(&spec)) {
         undo->settings.prunes = tree_is_true(tree_at(&spec, "syncPolicy.automated"), "prune");

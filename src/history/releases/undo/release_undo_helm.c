@@ -13,7 +13,7 @@ enum { CHANGES_MAX = 4096, SCRATCH_MAX = 64 << 20 };
 struct conflict_search {
     const struct release_undo_request *request;
     uint32_t changes;
-    bool has_conflict;
+    struct bytes key; /* Of the object with a conflict; empty if there is none. */
 };
 
 /* The fields that Helm owns by server-side apply, or those of everybody else. */
@@ -34,36 +34,50 @@ static struct doc fields_of(struct tree *tree, const struct object *object, bool
     return set;
 }
 
-static bool takes_fields(struct tree *tree, const struct past_change *change)
+/* Whether the change took fields from Helm that somebody else still owns. They stay shared if a
+ * later release sets the same value. */
+static bool takes_fields(
+    struct tree *tree, const struct release_reader *reader, const struct past_change *change)
 {
+    AUTO(object_release) struct object *now = NULL;
     const struct doc had = fields_of(tree, change->before, true);
     const struct doc has = fields_of(tree, change->after, true);
     const struct doc others = fields_of(tree, change->after, false);
     const struct doc lost = field_set_difference(tree, &had, &has);
     const struct doc taken = field_set_intersection(tree, &lost, &others);
+    struct doc kept;
 
-    return tree->err == ERR_OK && !field_set_is_empty(&taken);
+    if (tree->err != ERR_OK || field_set_is_empty(&taken)) {
+        return false;
+    }
+    now = reader->get(reader->data, change->key, reader->now);
+    kept = fields_of(tree, now, false);
+    kept = field_set_intersection(tree, &taken, &kept);
+    return tree->err == ERR_OK && !field_set_is_empty(&kept);
 }
 
 static enum err on_change(void *data, const struct past_change *change)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
     struct conflict_search *search = data;
-    const struct history_query *query = search->request->reader.finder->query;
+    const struct release_reader *reader = &search->request->reader;
     struct tree tree = {.arena = &arena};
     const struct doc annotations =
         release_undo_peek(&tree, change->after, "metadata", "annotations");
 
-    search->has_conflict = change->before != NULL &&
-                           bytes_are_equal(tree_text(&annotations, "meta.helm.sh/release-name"),
-                               search->request->release->name) &&
-                           query_is_visible(query, change) && takes_fields(&tree, change);
-    return search->has_conflict || ++search->changes == CHANGES_MAX ? ERR_CANCELED : tree.err;
+    if (change->before != NULL &&
+        bytes_are_equal(
+            tree_text(&annotations, "meta.helm.sh/release-name"), search->request->release->name) &&
+        query_is_visible(reader->finder->query, change) && takes_fields(&tree, reader, change)) {
+        search->key = release_copy_text(reader->tree, change->key);
+        return ERR_CANCELED;
+    }
+    return ++search->changes == CHANGES_MAX ? ERR_CANCELED : tree.err;
 }
 
 /* Helm 4 refuses to set a field that somebody has edited since, as in an attempt at a repair.
- * See helm pkg/action/rollback.go, ForceConflicts. */
-static bool has_conflict(const struct release_undo_request *request, uint64_t after)
+ * See helm pkg/action/rollback.go, ForceConflicts. Returns the key of such an object, or empty. */
+static struct bytes find_conflict(const struct release_undo_request *request, uint64_t after)
 {
     struct conflict_search search = {.request = request};
     const struct past_walk walk = {
@@ -80,7 +94,29 @@ static bool has_conflict(const struct release_undo_request *request, uint64_t af
     if (err != ERR_OK && err != ERR_CANCELED && err != ERR_GONE) {
         request->reader.tree->err = err;
     }
-    return search.has_conflict;
+    return search.key;
+}
+
+/* A rollback applies as its target did, and Helm refuses to force a client-side apply, which has no
+ * conflicts (helm, prepareRollback() in pkg/action/rollback.go). The object's field managers at
+ * that `revision` show the method. If they do not, the flags select it. */
+static const char *choose_flags(
+    const struct release_reader *reader, struct bytes key, uint64_t revision)
+{
+    AUTO(object_release) struct object *object = reader->get(reader->data, key, revision);
+    const struct doc entries = release_undo_peek(reader->tree, object, "metadata", "managedFields");
+    bool applies = false, updates = false;
+
+    FOR_EACH (entry, &entries) {
+        if (TEXT_IS(entry, ManagedFieldsEntry.manager, "helm")) {
+            applies |= TEXT_IS(entry, ManagedFieldsEntry.operation, "Apply");
+            updates |= TEXT_IS(entry, ManagedFieldsEntry.operation, "Update");
+        }
+    }
+    if (applies == updates) {
+        return " --server-side=true --force-conflicts";
+    }
+    return applies ? " --force-conflicts" : "";
 }
 
 /* -- The command ------------------------------------------------------------------------------- */
@@ -151,7 +187,9 @@ void release_undo_helm(const struct release_undo_request *request, const struct 
     const struct release *release = request->release;
     struct tree *tree = request->reader.tree;
     const char *overruler = find_overruler(request);
-    bool forces;
+    const uint64_t deployed = undo->deployed != 0 ? undo->deployed : undo->target;
+    struct bytes conflict;
+    const char *flags;
 
     undo->settings.prunes = true;
     if (overruler != NULL) {
@@ -179,15 +217,16 @@ void release_undo_helm(const struct release_undo_request *request, const struct 
     if (!release_undo_add_later(request, undo)) {
         return;
     }
-    forces = has_conflict(request, undo->target);
+    conflict = find_conflict(request, deployed);
+    flags = conflict.size > 0 ? choose_flags(&request->reader, conflict, deployed) : "";
+    undo->forces = flags[0] != '\0';
     undo->is_synchronous = true;
     undo->command = text_format(tree->arena, "%s rollback %.*s %.*s -n %.*s%s",
         release_undo_helm_program(release->record),
         TEXT_OF(shell_quote(release->name, tree->arena)),
-        TEXT_OF(shell_quote(oldest->previous, tree->arena)), TEXT_OF(release->namespace),
-        forces ? " --force-conflicts" : "");
+        TEXT_OF(shell_quote(oldest->previous, tree->arena)), TEXT_OF(release->namespace), flags);
     add_notes(tree, release, undo);
-    if (forces) {
+    if (conflict.size > 0) {
         release_undo_note(
             tree, undo, bytes_of_string("this also overwrites later edits of the chart's fields"));
     }
