@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Counts the instructions that a server executes for one operation, and compares with a baseline.
 
-The count covers what a request causes in the API threads, the core thread and the controllers, with
-shared libraries. It leaves out the kernel, timers and disk threads, so it hardly depends on the
-machine's load, and CI runs this as a test. It fails if an operation exceeds baseline.json.
+The count covers what an operation causes in the API threads, the core thread, the controllers and
+history queries, with shared libraries. It leaves out the kernel, timers and disk threads, so it
+hardly depends on the machine's load, and CI runs this as a test. It fails if an operation exceeds
+baseline.json.
 """
 
 import argparse
@@ -14,10 +15,11 @@ import platform
 import re
 import sys
 import tempfile
-from typing import Any, Callable, Iterator
+from typing import Callable, Iterator
 
-from bench.instructions import operator_objects
+from bench.instructions import cluster_cases, operator_objects
 from bench.instructions.callgrind import Callgrind, Counts
+from bench.instructions.cases import JSON, Case, Operation, read, send
 from bench.kubernetes import objects
 from bench.support.servers import Server, reckon_server
 from tests.programs import harness
@@ -27,33 +29,12 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 
 BASELINE = HERE / "baseline.json"
-JSON, PROTOBUF = "application/json", "application/vnd.kubernetes.protobuf"
+PROTOBUF = "application/vnd.kubernetes.protobuf"
 SPACE = "/api/v1/namespaces/default"
 # The allowed increase with the baseline's compiler and architecture, and with any other.
 TOLERANCE, OTHER_TOLERANCE = 0.1, 1.0
-WARM_UP, ROUNDS = 10, 40
-# The functions that handle socket input, jobs from other threads, and a round of the controllers.
-ENTRY_POINTS = "on_chunk_read", "env_posix_answer_jobs", "run_turn"
-# Runs within them once a second, so its share would depend on the machine's load.
+# Runs within a round of the controllers once a second, so its share would depend on the load.
 PERIODIC = "count_pending_pods"
-
-# Sends the requests of one operation, given its number.
-Operation = Callable[[int], None]
-
-
-def send(server: Server, method: str, path: str, body: Any = b"", content_type: str = JSON,
-         accept: str = JSON) -> Operation:
-    data = body if isinstance(body, bytes) else json.dumps(body).encode()
-    headers = {"Accept": accept, "Content-Type": content_type, "User-Agent": "bench"}
-
-    def operation(number: int) -> None:
-        text = "%08d" % number
-        code, reply = server.connection.fetch(
-            method, path.replace(objects.ROUND, text),
-            data.replace(objects.ROUND.encode(), text.encode()), headers=headers)
-        expect(code // 100 == 2, "%s %s succeeds: %r" % (method, path, reply[:500]))
-
-    return operation
 
 
 def update(server: Server, collection: str, value: objects.Json, subresource: str,
@@ -74,18 +55,18 @@ def update(server: Server, collection: str, value: objects.Json, subresource: st
     return operation
 
 
-def operator_operations(server: Server) -> Iterator[tuple[str, Operation]]:
+def operator_cases(server: Server) -> Iterator[Case]:
     lease = operator_objects.lease()
-    yield "Lease renewal", update(
+    yield Case("Lease renewal", update(
         server, "/apis/coordination.k8s.io/v1/namespaces/default/leases", lease, "",
-        lambda now: {"spec": {**lease["spec"], "renewTime": now}})
+        lambda now: {"spec": {**lease["spec"], "renewTime": now}}))
     server.retry("POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
                  operator_objects.definition())
     applications = "/apis/example.com/v1/namespaces/default/applications"
     server.retry("GET", applications)
-    yield "Custom resource status", update(
+    yield Case("Custom resource status", update(
         server, applications, operator_objects.application(), "/status",
-        lambda now: {"status": operator_objects.status(now)})
+        lambda now: {"status": operator_objects.status(now)}))
 
 
 def deployment_apply(server: Server) -> Operation:
@@ -100,39 +81,54 @@ def deployment_apply(server: Server) -> Operation:
     return apply
 
 
-def operations(server: Server) -> Iterator[tuple[str, Operation]]:
+def request_cases(server: Server) -> Iterator[Case]:
     maps, pods = SPACE + "/configmaps", SPACE + "/pods"
     pod = objects.pod(schedulerName="another")
     for path, value in (maps, objects.config_map()), (pods, pod):
-        yield value["kind"] + " create", send(server, "POST", path, value)
+        yield Case(value["kind"] + " create", send(server, "POST", path, value))
         other = {**value, "metadata": {**value["metadata"], "name": "x" + objects.ROUND}}
-        yield value["kind"] + " create, protobuf", send(
-            server, "POST", path, objects.protobuf(other), PROTOBUF, PROTOBUF)
-    yield "ConfigMap GET", send(server, "GET", maps + "/c" + objects.ROUND)
-    yield "Pod status patch", send(server, "PATCH", pods + "/p%s/status" % objects.ROUND,
-                                   objects.running(), "application/strategic-merge-patch+json")
-    yield "Pod list", send(server, "GET", pods + "")
-    yield "Deployment apply", deployment_apply(server)
-    yield from operator_operations(server)
+        yield Case(value["kind"] + " create, protobuf", send(
+            server, "POST", path, objects.protobuf(other), PROTOBUF, PROTOBUF))
+    yield read("ConfigMap GET", send(server, "GET", maps + "/c" + objects.ROUND))
+    yield Case("Pod status patch", send(
+        server, "PATCH", pods + "/p%s/status" % objects.ROUND, objects.running(),
+        "application/strategic-merge-patch+json"))
+    yield read("Pod list", send(server, "GET", pods))
+    yield Case("Deployment apply", deployment_apply(server))
+    yield from operator_cases(server)
     # Last, because the garbage collector checks each pod again some seconds later.
-    yield "Pod delete", send(server, "DELETE", pods + "/p" + objects.ROUND)
+    yield Case("Pod delete", send(server, "DELETE", pods + "/p" + objects.ROUND))
 
 
-def measure(options: argparse.Namespace) -> Iterator[tuple[str, Counts]]:
+# Each group gets a new server, with these flags.
+GROUPS: dict[str, tuple[Callable[[Server], Iterator[Case]], tuple[str, ...]]] = {
+    "requests": (request_cases, ()), "cluster": (cluster_cases.cases, cluster_cases.FLAGS)}
+
+
+def measure(options: argparse.Namespace, group: str) -> Iterator[tuple[Case, Counts]]:
+    cases, flags = GROUPS[group]
     with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder:
         callgrind = Callgrind(options.reckon, pathlib.Path(folder))
         profiles = options.profiles or pathlib.Path(folder, "profiles")
         profiles.mkdir(parents=True, exist_ok=True)
-        with reckon_server(str(callgrind.launcher)) as server:
+        with reckon_server(str(callgrind.launcher), *flags) as server:
             pid = server.group.processes[1].pid
             server.retry("GET", SPACE + "/serviceaccounts/default")
-            for case, operation in operations(server):
-                for number in range(WARM_UP):
-                    operation(number)
+            for case in cases(server):
+                for number in range(case.warm_up):
+                    case.operation(number)
                 callgrind.reset(pid)
-                for number in range(WARM_UP, WARM_UP + ROUNDS):
-                    operation(number)
-                yield case, callgrind.dump(pid, profiles / re.sub(r"\W+", "-", case))
+                for number in range(case.warm_up, case.warm_up + case.rounds):
+                    case.operation(number)
+                yield case, callgrind.dump(pid, profiles / re.sub(r"\W+", "-", case.name))
+
+
+def per_unit(case: Case, counts: Counts) -> int:
+    for name in case.required:
+        expect(counts.inclusive[name], "%s reaches %s()" % (case.name, name))
+    total = sum(counts.inclusive[name] for name in case.required + case.optional)
+    total -= sum(counts.inclusive[name] for name in (PERIODIC, *case.excluded))
+    return total // (case.rounds * case.units)
 
 
 def toolchain(binary: pathlib.Path) -> str:
@@ -147,7 +143,8 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="no effect: the run is always short")
     parser.add_argument("--reckon", type=pathlib.Path, default=ROOT / "build/release/reckon",
                         help="the binary")
-    parser.add_argument("--write", action="store_true", help="replace the baseline")
+    parser.add_argument("--only", choices=GROUPS, help="measure only this group of rows")
+    parser.add_argument("--write", action="store_true", help="replace the baseline of these rows")
     parser.add_argument("--profiles", type=pathlib.Path,
                         help="keep each case's profile in this directory, for callgrind_annotate")
     parser.add_argument("--out", default=os.devnull, help="file for the figures, as JSON lines")
@@ -166,28 +163,31 @@ def main() -> None:
     print(row % ("", "instructions", "baseline", "change"))
     found, slower = {}, []
     with open(options.out, "w", encoding="utf-8") as out:
-        for case, counts in measure(options):
-            total = sum(counts.inclusive[name] for name in ENTRY_POINTS)
-            count = found[case] = (total - counts.inclusive[PERIODIC]) // ROUNDS
-            before = baseline["instructions"].get(case)
-            print(row % (case, format(count, ","), format(before, ",") if before else "",
+        groups = [options.only] if options.only else GROUPS
+        for case, counts in (one for group in groups for one in measure(options, group)):
+            count = found[case.name] = per_unit(case, counts)
+            before = baseline["instructions"].get(case.name)
+            print(row % (case.name, format(count, ","), format(before, ",") if before else "",
                          "%+.1f%%" % (100 * (count / before - 1)) if before else ""), flush=True)
-            expect("GET" in case or "list" in case or all(
-                counts.inclusive[name] for name in ENTRY_POINTS), "a write reaches ENTRY_POINTS")
-            print(json.dumps({"bench": "instructions", "case": case, "metric": "instructions",
+            print(json.dumps({"bench": "instructions", "case": case.name, "metric": "instructions",
                               "value": count, "unit": "1", "peer": "baseline",
                               "ratio": count / before if before else None}), file=out)
             if before is None or count > before * (1 + tolerance):
                 slower.append((case, counts))
     if options.write:
+        if options.only:
+            expect(built_by == baseline["toolchain"], "the other rows have the same toolchain")
+            found = {**baseline["instructions"], **found}
         BASELINE.write_text(json.dumps({"toolchain": built_by, "instructions": found}, indent=2)
                             + "\n", "utf-8")
     elif slower:
         for case, counts in slower:
-            print("\n%s exceeds its baseline. Its most expensive functions:" % case)
+            print("\n%s exceeds its baseline. Its most expensive functions:" % case.name)
             for function, instructions in counts.own.most_common(10):
-                print("%10s  %s" % (format(instructions // ROUNDS, ","), function))
-        sys.exit("\nIf the increase is intended, run: bench/run instructions -- --write")
+                print("%10s  %s" % (format(instructions // (case.rounds * case.units), ","),
+                                    function))
+        sys.exit("\nIf the increase is intended, run: bench/run instructions -- --write\n"
+                 "The commit must give the cause for each row that rises.")
 
 
 if __name__ == "__main__":
