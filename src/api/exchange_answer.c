@@ -133,7 +133,7 @@ static enum err write_protobuf(const struct doc *doc, struct buffer *body)
     return buffer_append(body, protobuf_writer_bytes(&writer).base, writer.size);
 }
 
-enum { USUAL_REQUEST_MAX = 8 << 10 };
+enum { USUAL_REQUEST_MAX = 8 << 10, USUAL_RESPONSE_SIZE = 4 << 10 };
 
 /* Encode the body in the negotiated format, and return its content type in `out_type`. */
 static enum err write_doc(struct exchange *exchange, const struct doc *doc, const char **out_type)
@@ -142,6 +142,9 @@ static enum err write_doc(struct exchange *exchange, const struct doc *doc, cons
     struct buffer *body = &exchange->reply.body;
     enum err err;
 
+    if (buffer_reserve(body, USUAL_RESPONSE_SIZE) == NULL) {
+        return ERR_NO_MEMORY;
+    }
     if (media->is_protobuf) {
         err = write_protobuf(doc, body);
         if (err != ERR_UNSUPPORTED) {

@@ -478,7 +478,9 @@ void exchange_flow_advance(struct exchange *exchange)
     while (!flow->is_over && !is_held_up(flow) && flow->work < EXCHANGE_TURN &&
            exchange->sink->queued(exchange->sink_data) < room) {
         buffer_clear(&portion);
-        if (flow->on_write(exchange, &portion) != ERR_OK ||
+        /* Growing step by step would copy the portion several times. */
+        if (buffer_reserve(&portion, EXCHANGE_PORTION) == NULL ||
+            flow->on_write(exchange, &portion) != ERR_OK ||
             compress_portion(exchange, &portion) != ERR_OK) {
             buffer_clear(&portion);
             exchange->reply.is_cut = true;

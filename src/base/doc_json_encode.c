@@ -133,6 +133,21 @@ NEVER_INLINE uint8_t *put_scalar(struct json_writer *writer, const uint8_t *at, 
     return open_cursor(writer);
 }
 
+/* Like put_scalar(). Integers and booleans are written in place if there is room. */
+NEVER_INLINE uint8_t *put_number(struct json_writer *writer, uint8_t *at, const struct doc *value)
+{
+    bool has_room = writer->end - at >= NUMBER_TEXT_MAX;
+
+    if (has_room && value->type == DOC_INT) {
+        return at + number_write_int(value->integer, (char *)at);
+    }
+    if (has_room && value->type == DOC_BOOL) {
+        memcpy(at, value->boolean ? "true" : "false", 5);
+        return at + (value->boolean ? 4 : 5);
+    }
+    return put_scalar(writer, at, *value);
+}
+
 NEVER_INLINE uint8_t *grow_by_byte(struct json_writer *writer, const uint8_t *at, uint8_t byte)
 {
     if (close_cursor(writer, at)) {
@@ -249,7 +264,7 @@ ALWAYS_INLINE uint8_t *put_value(
         at[1] = '}';
         return at + 2;
     }
-    return value->type < DOC_ARRAY ? put_scalar(writer, at, *value)
+    return value->type < DOC_ARRAY ? put_number(writer, at, value)
                                    : put_container(writer, at, value, is_sorted);
 }
 

@@ -283,9 +283,20 @@ static inline struct bytes take_bytes(struct pack_reader *reader, uint64_t size,
     return bytes;
 }
 
+/* Like take_head_of(), with a shortcut for the form of UIDs, images and long names. */
+static uint64_t take_str_size(struct pack_reader *reader)
+{
+    if (reader->err == ERR_OK && reader->size - reader->at >= 2 &&
+        reader->base[reader->at] == STR_8) {
+        reader->at += 2;
+        return reader->base[reader->at - 1];
+    }
+    return take_head_of(reader, PACK_STR);
+}
+
 NEVER_INLINE struct bytes read_any_str(struct pack_reader *reader, size_t size_max)
 {
-    struct bytes text = take_bytes(reader, take_head_of(reader, PACK_STR), size_max);
+    struct bytes text = take_bytes(reader, take_str_size(reader), size_max);
 
     if (!utf8_is_valid(text)) {
         pack_reader_fail(reader, ERR_MALFORMED);
@@ -512,7 +523,7 @@ bool pack_enter(struct pack_reader *reader, const char *key)
     for (uint32_t i = 0; i < count && reader->err == ERR_OK; i++) {
         struct bytes found = take_bytes(reader, take_head_of(reader, PACK_STR), SIZE_MAX);
 
-        if (found.size == size && memcmp(found.base, key, size) == 0) {
+        if (short_text_is_equal(found, bytes_of(key, size))) {
             return reader->err == ERR_OK;
         }
         pack_read_skip(reader);

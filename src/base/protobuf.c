@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/short_text.h"
 
 enum { CAPACITY_MIN = 1024 };
 
@@ -141,15 +142,20 @@ void protobuf_put_raw(struct protobuf_writer *writer, struct bytes bytes)
     memcpy(writer->base + writer->capacity - writer->size, bytes.base, bytes.size);
 }
 
-static void put_varint(struct protobuf_writer *writer, uint64_t value)
+NEVER_INLINE void put_any_varint(struct protobuf_writer *writer, uint64_t value)
 {
     uint8_t bytes[PROTOBUF_VARINT_MAX];
 
+    protobuf_put_raw(writer, bytes_of(bytes, protobuf_write_varint(value, bytes)));
+}
+
+ALWAYS_INLINE void put_varint(struct protobuf_writer *writer, uint64_t value)
+{
     if (value < 0x80 && writer->err == ERR_OK && writer->size < writer->capacity) {
         writer->base[writer->capacity - ++writer->size] = (uint8_t)value;
-        return;
+    } else {
+        put_any_varint(writer, value);
     }
-    protobuf_put_raw(writer, bytes_of(bytes, protobuf_write_varint(value, bytes)));
 }
 
 static void put_tag(struct protobuf_writer *writer, unsigned number, enum protobuf_wire wire)

@@ -43,6 +43,15 @@ static size_t character_size(const uint8_t *at, size_t size)
     return size >= 4 && is_continuation(at[2]) && is_continuation(at[3]) ? 4 : 0;
 }
 
+/* Whether the 32 bytes at `at` are ASCII. */
+static bool is_ascii_block(const uint8_t *at)
+{
+    uint64_t bits = short_text_load(at, 8) | short_text_load(at + 8, 8) |
+                    short_text_load(at + 16, 8) | short_text_load(at + 24, 8);
+
+    return (bits & 0x8080808080808080u) == 0;
+}
+
 size_t utf8_valid_size(struct bytes text)
 {
     size_t at = 0;
@@ -50,7 +59,10 @@ size_t utf8_valid_size(struct bytes text)
     while (at < text.size) {
         size_t step;
 
-        /* Nearly every text is ASCII: eight bytes at a time while no top bit is set. */
+        /* Nearly every text is ASCII: many bytes at a time while no top bit is set. */
+        while (text.size - at >= 32 && is_ascii_block(text.base + at)) {
+            at += 32;
+        }
         while (text.size - at >= 8 && (bytes_get_u64(text.base + at) & 0x8080808080808080u) == 0) {
             at += 8;
         }
@@ -68,7 +80,8 @@ size_t utf8_valid_size(struct bytes text)
 
 bool utf8_is_valid(struct bytes text)
 {
-    return short_text_is_ascii(text, NULL) || utf8_valid_size(text) == text.size;
+    return (text.size < 128 && short_text_is_ascii(text, NULL)) ||
+           utf8_valid_size(text) == text.size;
 }
 
 size_t utf8_mend(struct bytes text, void *out, size_t size_max)

@@ -28,30 +28,43 @@ void uuid_write(const uint8_t uuid[UUID_SIZE], char out_text[UUID_TEXT_SIZE + 1]
     out_text[at] = '\0';
 }
 
-/* Of a hexadecimal digit in lower case; above 15 for other characters. */
-static unsigned digit_value(uint8_t letter)
-{
-    return letter - (unsigned)'0' < 10  ? letter - (unsigned)'0'
-           : letter - (unsigned)'a' < 6 ? letter - (unsigned)'a' + 10
-                                        : 16;
-}
+enum { IS_DIGIT = 0x10 };
+
+/* IS_DIGIT and the value of each lower-case hexadecimal digit; 0 for other characters. */
+static const uint8_t digit_values[256] = {['0'] = 0x10,
+    0x11,
+    0x12,
+    0x13,
+    0x14,
+    0x15,
+    0x16,
+    0x17,
+    0x18,
+    0x19,
+    ['a'] = 0x1a,
+    0x1b,
+    0x1c,
+    0x1d,
+    0x1e,
+    0x1f};
 
 bool uuid_read(struct bytes text, uint8_t out_uuid[UUID_SIZE])
 {
     static const uint8_t places[UUID_SIZE] = {
         0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34};
-    unsigned all = 0;
+    unsigned all = IS_DIGIT;
 
     if (text.size != UUID_TEXT_SIZE || text.base[8] != '-' || text.base[13] != '-' ||
         text.base[18] != '-' || text.base[23] != '-') {
         return false;
     }
+#pragma GCC unroll 16
     for (size_t i = 0; i < UUID_SIZE; i++) {
-        unsigned high = digit_value(text.base[places[i]]);
-        unsigned low = digit_value(text.base[places[i] + 1]);
+        unsigned high = digit_values[text.base[places[i]]];
+        unsigned low = digit_values[text.base[places[i] + 1]];
 
-        out_uuid[i] = (uint8_t)(high << 4 | low);
-        all |= high | low;
+        out_uuid[i] = (uint8_t)(high << 4 | (low & 15));
+        all &= high & low;
     }
-    return all < 16;
+    return all != 0;
 }

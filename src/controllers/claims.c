@@ -33,9 +33,9 @@ static bool is_of_group(struct bytes version, const char *group)
 static void enqueue_owner(const struct object *object, const struct object_owner *owner,
     const struct schema_kind *kind, struct reactor_touch *touch)
 {
-    struct object_key key = lookup_key(object);
-
     if (text_is(owner->kind, kind->kind) && is_of_group(owner->version, kind->group)) {
+        struct object_key key = lookup_key(object);
+
         key.group = bytes_of_string(kind->group);
         key.resource = bytes_of_string(kind->plural);
         key.name = owner->name;
@@ -63,11 +63,15 @@ void claims_touch(const struct change *change, const struct schema_kind *kind,
 {
     struct object_owner before, after;
     bool had_owner = change->before != NULL && object_peek_controller(change->before, &before);
-    bool has_owner = change->after != NULL && object_peek_controller(change->after, &after);
+    bool has_owner;
 
     if (had_owner) {
         enqueue_owner(change->before, &before, kind, touch);
     }
+    if (had_owner && lookup_is_unchanged(change, "metadata", "ownerReferences")) {
+        return;
+    }
+    has_owner = change->after != NULL && object_peek_controller(change->after, &after);
     if (has_owner && (!had_owner || memcmp(before.uid, after.uid, OBJECT_UID_SIZE) != 0)) {
         enqueue_owner(change->after, &after, kind, touch);
     }

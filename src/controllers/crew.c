@@ -240,14 +240,13 @@ static void settle_landed(struct crew *crew, const struct view *view, uint64_t n
 static void wake_delayed(struct crew *crew, uint64_t now_ms)
 {
     bool is_back = now_ms < crew->turned_ms;
-    struct heap_node *first;
 
     crew->turned_ms = now_ms;
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         struct heap *alarms = &crew->stations[i].alarms;
 
-        while ((first = heap_first(alarms)) != NULL && (is_back || first->at <= now_ms)) {
-            struct task *task = LIST_ITEM(first, struct task, alarm);
+        while (alarms->count > 0 && (is_back || heap_first(alarms)->at <= now_ms)) {
+            struct task *task = LIST_ITEM(heap_first(alarms), struct task, alarm);
             task->trigger = ORIGIN_TIME;
             resume(task);
         }
@@ -261,7 +260,8 @@ static struct task *next_task(struct crew *crew, bool is_late)
 {
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         struct station *station = &crew->stations[crew->next_station];
-        crew->next_station = (crew->next_station + 1) % crew->stations_count;
+        crew->next_station =
+            crew->next_station + 1 < crew->stations_count ? crew->next_station + 1 : 0;
         if (!list_is_empty(&station->ready) && (!is_late || station->weight <= LITTLE)) {
             return LIST_ITEM(station->ready.next, struct task, link);
         }
@@ -304,7 +304,8 @@ static uint64_t next_due(const struct crew *crew)
 
     for (uint32_t i = 0; i < crew->stations_count; i++) {
         const struct station *station = &crew->stations[i];
-        const struct heap_node *alarm = heap_first(&station->alarms);
+        const struct heap_node *alarm =
+            station->alarms.count > 0 ? heap_first(&station->alarms) : NULL;
         uint64_t due = station->recording == NULL ? recorder_due(station->recorder) : CREW_NEVER;
 
         next = due < next ? due : next;

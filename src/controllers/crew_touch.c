@@ -172,6 +172,13 @@ static void show_change(struct crew *crew, const struct view *view, const struct
     }
 }
 
+/* Each Deployment reads a ReplicaSet's labels. After an update, several controllers compare parts
+ * of the two versions. */
+static bool is_read_often(const struct schema_kind *kind, const struct change *change)
+{
+    return change->after != NULL && (change->before != NULL || kind->builtin == KIND_REPLICA_SET);
+}
+
 static void show_changes(
     struct crew *crew, const struct change_list *changes, struct reactor_touch touch)
 {
@@ -185,9 +192,8 @@ static void show_changes(
             continue;
         }
         kind = registry_kind_of(view, &key);
-        if (!touch.is_following && kind != NULL && kind->builtin == KIND_REPLICA_SET &&
-            changes->items[i].after != NULL) {
-            object_peek_prepare(changes->items[i].after); /* Each Deployment reads its labels. */
+        if (!touch.is_following && kind != NULL && is_read_often(kind, &changes->items[i])) {
+            object_peek_prepare(changes->items[i].after);
         }
         if (kind != NULL) {
             show_change(crew, view, &changes->items[i], kind, touch);

@@ -141,9 +141,11 @@ struct note *note_create(const struct reactor_event *event)
     struct note *note;
     size_t size = 0;
 
-    (void)snprintf(version, sizeof version, "%s%s%s", kind->group,
-        kind->group[0] == '\0' ? "" : "/", kind->version);
-    texts[NOTE_VERSION] = bytes_of_string(version);
+    texts[NOTE_VERSION] = bytes_of_string(kind->version);
+    if (kind->group[0] != '\0') {
+        (void)snprintf(version, sizeof version, "%s/%s", kind->group, kind->version);
+        texts[NOTE_VERSION] = bytes_of_string(version);
+    }
     if (kind->builtin == KIND_NAMESPACE) { /* In "default", other tenants would see it. */
         texts[NOTE_NAMESPACE] = texts[NOTE_NAME];
     }
@@ -333,9 +335,10 @@ void recorder_put(struct recorder *recorder, struct note *note, uint64_t index, 
 
 uint64_t recorder_due(const struct recorder *recorder)
 {
-    const struct heap_node *first = heap_first(&recorder->alarms);
-
-    return first == NULL || !list_is_empty(&recorder->flying) ? RECORDER_NEVER : first->at;
+    if (recorder->alarms.count == 0 || !list_is_empty(&recorder->flying)) {
+        return RECORDER_NEVER;
+    }
+    return heap_first(&recorder->alarms)->at;
 }
 
 /* -- Writing ----------------------------------------------------------------------------------- */

@@ -90,15 +90,6 @@ static struct raft_heap heap = {
     .aligned_free = heap_aligned_free,
 };
 
-static void ignore_trace(struct raft_tracer *tracer, int type, const void *info)
-{
-    (void)tracer;
-    (void)type;
-    (void)info;
-}
-
-static struct raft_tracer silent_tracer = {.version = 2, .emit = ignore_trace};
-
 enum err consensus_load(struct consensus *consensus, const struct entry *entry)
 {
     struct members members;
@@ -128,7 +119,7 @@ static enum err init_raft(struct consensus *consensus, struct error *error)
         return error_set(error, ERR_NO_MEMORY, "cannot start consensus: out of memory");
     }
     consensus->is_initialized = true;
-    raft->tracer = &silent_tracer;
+    raft->tracer = NULL; /* With any tracer, libraft formats a message for each step. */
     env_random(consensus->env, &seed, sizeof seed);
     raft_seed(raft, seed | 1);
     consensus->jitter = seed;

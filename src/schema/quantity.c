@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/number.h"
+#include "base/text.h"
 
 typedef unsigned __int128 wide;
 
@@ -114,13 +115,13 @@ static enum err read_suffix(struct reading *reading)
         return ERR_MALFORMED;
     }
     for (i = 0; i < sizeof decimal_suffixes / sizeof decimal_suffixes[0]; i++) {
-        if (bytes_are_equal(suffix, bytes_of_string(decimal_suffixes[i].text))) {
+        if (text_is(suffix, decimal_suffixes[i].text)) {
             reading->exponent += decimal_suffixes[i].exponent;
             return ERR_OK;
         }
     }
     for (i = 1; i < sizeof binary_suffixes / sizeof binary_suffixes[0]; i++) {
-        if (bytes_are_equal(suffix, bytes_of_string(binary_suffixes[i]))) {
+        if (text_is(suffix, binary_suffixes[i])) {
             reading->bits = 10 * (int)i;
             reading->form = QUANTITY_BINARY;
             return ERR_OK;

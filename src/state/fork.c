@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/pack.h"
+#include "state/view_encoded.h"
 
 enum { PAIRS_MAX = 64, KEY_MAX = 64 };
 
@@ -69,8 +70,8 @@ void fork_title(const struct fork_origin *origin, char out_title[FORK_TITLE_MAX]
 
 bool view_is_fork(const struct view *view, struct fork_origin *out_origin)
 {
-    const struct object_key key = object_key_of(FORK_GROUP, FORK_RESOURCE, "", FORK_NAME);
-    const struct object *object = view_get(view, &key);
+    const struct object *object =
+        view_get_encoded(view, VIEW_CLUSTER_KEY(FORK_GROUP, FORK_RESOURCE, FORK_NAME));
     struct fork_origin origin;
 
     if (object == NULL || fork_decode(object_body(object), &origin) != ERR_OK) {

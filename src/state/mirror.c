@@ -10,12 +10,11 @@
 #include "state/copy_marker.h"
 #include "state/fork.h"
 #include "state/object_peek.h"
+#include "state/view_encoded.h"
 
 struct object *mirror_find(const struct view *view)
 {
-    const struct object_key key = object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME);
-
-    return view_get(view, &key);
+    return view_get_encoded(view, VIEW_CLUSTER_KEY(MIRROR_GROUP, MIRROR_RESOURCE, MIRROR_NAME));
 }
 
 bool view_is_mirror(const struct view *view)

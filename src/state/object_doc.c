@@ -16,9 +16,11 @@ const struct schema_kind *object_doc_kind(const struct object_key *key)
 {
     size_t count;
     const struct schema_kind *kinds = schema_kinds(&count);
+    const uint8_t first = key->resource.size > 0 ? key->resource.base[0] : 0;
 
     for (size_t i = 0; i < count; i++) {
-        if (text_is(key->resource, kinds[i].plural) && text_is(key->group, kinds[i].group)) {
+        if ((uint8_t)kinds[i].plural[0] == first && text_is(key->resource, kinds[i].plural) &&
+            text_is(key->group, kinds[i].group)) {
             return &kinds[i];
         }
     }

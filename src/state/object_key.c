@@ -20,12 +20,18 @@ struct object_key object_key_of(
     };
 }
 
-/* Whether all eight bytes are printable ASCII. */
-static bool is_printable(uint64_t word)
+/* 0 if all eight bytes are printable ASCII. Otherwise the lowest bit that is set belongs to the
+ * lowest byte that is not. */
+static uint64_t unprintable_bits(uint64_t word)
 {
     const uint64_t ones = 0x0101010101010101u;
 
-    return ((word | (word - ones * ' ') | (word + ones)) & ones * 0x80) == 0;
+    return (word | (word - ones * ' ') | (word + ones)) & ones * 0x80;
+}
+
+static bool is_printable(uint64_t word)
+{
+    return unprintable_bits(word) == 0;
 }
 
 /* The common case of is_part(), a word at a time. False does not mean that the part is invalid. */
@@ -122,7 +128,58 @@ static bool take_part(struct bytes *rest, struct bytes *out_part)
     return true;
 }
 
-enum err object_key_decode(struct bytes encoded, struct object_key *out_key)
+/* The offset of the first byte from `at` on that is not printable ASCII, or else the size.
+ * `encoded` has at least 8 bytes. */
+ALWAYS_INLINE size_t skip_printable(struct bytes encoded, size_t at)
+{
+    uint64_t bits;
+
+    for (; at + 8 <= encoded.size; at += 8) {
+        bits = unprintable_bits(bytes_get_u64(encoded.base + at));
+        if (bits != 0) {
+            return at + (size_t)__builtin_ctzll(bits) / 8;
+        }
+    }
+    if (at == encoded.size) {
+        return at;
+    }
+    /* The shift fills the word with zeros, which end the search. */
+    bits = bytes_get_u64(encoded.base + encoded.size - 8) >> 8 * (at + 8 - encoded.size);
+    return at + (size_t)__builtin_ctzll(unprintable_bits(bits)) / 8;
+}
+
+/* Take the printable ASCII at `*at`, and the separator that must follow it. */
+ALWAYS_INLINE bool take_plain_part(
+    struct bytes encoded, size_t *at, size_t size_max, struct bytes *out_part)
+{
+    size_t end = skip_printable(encoded, *at);
+
+    *out_part = bytes_of(encoded.base + *at, end - *at);
+    *at = end + 1;
+    return end < encoded.size && encoded.base[end] == SEPARATOR && out_part->size <= size_max;
+}
+
+/* Split and validate an ASCII key in one pass. False does not mean that the key is invalid. */
+ALWAYS_INLINE bool decode_plain(struct bytes encoded, struct object_key *out_key)
+{
+    struct bytes group, resource, namespace;
+    size_t at = 0;
+
+    if (encoded.size < 8 || !take_plain_part(encoded, &at, OBJECT_KEY_GROUP_MAX, &group) ||
+        !take_plain_part(encoded, &at, OBJECT_KEY_RESOURCE_MAX, &resource) || resource.size == 0 ||
+        !take_plain_part(encoded, &at, OBJECT_KEY_NAMESPACE_MAX, &namespace) ||
+        at == encoded.size || encoded.size - at > OBJECT_KEY_NAME_MAX ||
+        skip_printable(encoded, at) < encoded.size) {
+        return false;
+    }
+    *out_key = (struct object_key){.group = group,
+        .resource = resource,
+        .namespace = namespace,
+        .name = bytes_of(encoded.base + at, encoded.size - at)};
+    return true;
+}
+
+NEVER_INLINE enum err decode_any(struct bytes encoded, struct object_key *out_key)
 {
     struct object_key key = {0};
 
@@ -136,6 +193,11 @@ enum err object_key_decode(struct bytes encoded, struct object_key *out_key)
     }
     *out_key = key;
     return ERR_OK;
+}
+
+enum err object_key_decode(struct bytes encoded, struct object_key *out_key)
+{
+    return decode_plain(encoded, out_key) ? ERR_OK : decode_any(encoded, out_key);
 }
 
 enum err object_key_range_of(struct bytes group, struct bytes resource, struct bytes namespace,

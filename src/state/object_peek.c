@@ -26,7 +26,7 @@ _Static_assert(OBJECT_BODY_MAX < 1 << 24, "an offset fits a place");
 /* -- Where members stand ----------------------------------------------------------------------- */
 
 /* PARTS: it is none. */
-static unsigned part_of(struct bytes name)
+ALWAYS_INLINE unsigned part_of(struct bytes name)
 {
     return text_is(name, "metadata") ? 0
            : text_is(name, "spec")   ? 1
@@ -231,16 +231,31 @@ bool object_peek_label(const struct object *object, struct bytes key, struct byt
     return false;
 }
 
+/* Like pack_read_str(), without a call for most strings. */
+ALWAYS_INLINE struct bytes read_text(struct pack_reader *reader)
+{
+    if (reader->err == ERR_OK && reader->at < reader->size) {
+        const uint8_t *at = reader->base + reader->at;
+        const uint8_t *end = pack_short_str_end(at, reader->base + reader->size);
+
+        if (end != NULL) {
+            reader->at += (size_t)(end - at);
+            return bytes_of(at + 1, (size_t)(end - at) - 1);
+        }
+    }
+    return pack_read_str(reader, SIZE_MAX);
+}
+
 static void read_owner_field(
     struct pack_reader *reader, struct object_owner *owner, struct bytes *uid)
 {
-    struct bytes key = pack_read_str(reader, SIZE_MAX);
+    struct bytes key = read_text(reader);
     enum pack_type type = pack_reader_next(reader);
     struct bytes text = bytes_of(NULL, 0);
     bool flag = false;
 
     if (type == PACK_STR) {
-        text = pack_read_str(reader, SIZE_MAX);
+        text = read_text(reader);
     } else if (type == PACK_BOOL) {
         flag = pack_read_bool(reader);
     } else {

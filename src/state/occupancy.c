@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
+#include "base/try.h"
 #include "schema/field/field.h"
 #include "schema/resize/pod_size.h"
 #include "state/footprint.h"
@@ -110,7 +111,6 @@ static const struct pick pick_class[] = {
 static const struct pick pick_spec[] = {{"nodeName", NULL}, {"containers", footprint_container},
     {"initContainers", footprint_container}, {"overhead", NULL}, {"resources", footprint_resources},
     {NULL, NULL}};
-static const struct pick pick_requests[] = {{"spec", pick_spec}, {NULL, NULL}};
 static const struct pick pick_version[] = {
     {"generation", NULL}, {"deletionTimestamp", NULL}, {NULL, NULL}};
 static const struct pick pick_sizes[] = {{"containerStatuses", footprint_container_status},
@@ -244,13 +244,26 @@ static void classify_pod(const struct update *update, struct arena *arena)
         update, bytes_of(id, sizeof id), buffer_bytes(&packed), is_constrained(&seen, arena));
 }
 
+static enum err read_charged_spec(
+    const struct pod_glance *pod, struct arena *arena, struct doc *out_spec)
+{
+    struct tree tree = {.arena = arena};
+    struct doc taken;
+
+    if (pod->resize_status.size == 0) {
+        return pick_read(pod->spec, pick_spec, arena, out_spec);
+    }
+    TRY(pick_read(object_body(pod->pod), pick_resized, arena, &taken));
+    *out_spec = pod_size_charged_spec(&tree, &taken);
+    return tree.err;
+}
+
 /* An undecodable pod is skipped both when it is added and when it is removed, so the totals stay
  * consistent. */
 static void count_pod(const struct update *update)
 {
     AUTO(arena_deinit) struct arena arena = {0};
-    struct tree tree = {.arena = &arena};
-    struct doc taken, spec;
+    struct doc spec;
     enum err err;
 
     if (update->pod == NULL || update->pod->is_finished || update->pod->node.size == 0 ||
@@ -258,12 +271,7 @@ static void count_pod(const struct update *update)
         return;
     }
     arena_init(&arena, ARENA_MAX);
-    err = pick_read(object_body(update->pod->pod),
-        update->pod->resize_status.size > 0 ? pick_resized : pick_requests, &arena, &taken);
-    if (err == ERR_OK) {
-        spec = pod_size_charged_spec(&tree, &taken);
-        err = tree.err;
-    }
+    err = read_charged_spec(update->pod, &arena, &spec);
     CHECK(err != ERR_NO_MEMORY);
     if (err == ERR_OK) {
         count_uses(update, &spec);

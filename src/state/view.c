@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/ref.h"
+#include "state/view_encoded.h"
 #include "state/view_sharing.h"
 
 enum { AHEAD = 2 }; /* Objects: while their texts are copied, memory has the time to answer. */
@@ -76,16 +77,21 @@ static struct object *newest_of(const struct object_map *heard, struct object *o
     return newer != NULL ? newer : object;
 }
 
+struct object *view_get_encoded(const struct view *view, struct bytes key)
+{
+    struct object *object = object_map_get(&view->map, key);
+
+    return object == NULL || view->heard.count == 0 ? object : newest_of(&view->heard, object);
+}
+
 struct object *view_get(const struct view *view, const struct object_key *key)
 {
     struct object_key_bytes encoded;
-    struct object *object;
 
     if (object_key_encode(key, &encoded) != ERR_OK) {
         return NULL;
     }
-    object = object_map_get(&view->map, object_key_bytes_of(&encoded));
-    return object == NULL || view->heard.count == 0 ? object : newest_of(&view->heard, object);
+    return view_get_encoded(view, object_key_bytes_of(&encoded));
 }
 
 struct view *view_forget_heard(struct view *view)

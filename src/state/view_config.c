@@ -6,6 +6,7 @@
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/view_encoded.h"
 
 enum { ARENA_MAX = 1 << 20 };
 
@@ -14,11 +15,16 @@ struct object_key view_config_key(void)
     return object_key_of("reckon.dev", CLUSTER_CONFIG_RESOURCE, "", CLUSTER_CONFIG_NAME);
 }
 
+static const struct object *find_config(const struct view *view)
+{
+    return view_get_encoded(
+        view, VIEW_CLUSTER_KEY("reckon.dev", CLUSTER_CONFIG_RESOURCE, CLUSTER_CONFIG_NAME));
+}
+
 struct cluster_config view_config(const struct view *view)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-    struct object_key key = view_config_key();
-    const struct object *object = view_get(view, &key);
+    const struct object *object = find_config(view);
     struct cluster_config config = cluster_config_default;
     struct doc doc;
 
@@ -31,8 +37,7 @@ struct cluster_config view_config(const struct view *view)
 
 struct bytes view_setting(const struct view *view, enum cluster_setting setting)
 {
-    const struct object_key key = view_config_key();
-    const struct object *object = view != NULL ? view_get(view, &key) : NULL;
+    const struct object *object = view != NULL ? find_config(view) : NULL;
 
     return object != NULL ? object_peek_text(object, "spec", cluster_setting_field(setting))
                           : bytes_of(NULL, 0);

@@ -11,22 +11,37 @@ size_t http_head_size(struct bytes input)
     while (input.size - at >= 2 && input.base[at] == '\r' && input.base[at + 1] == '\n') {
         at += 2;
     }
-    end = input.size == at ? NULL : memmem(input.base + at, input.size - at, "\r\n\r\n", 4);
-    return end == NULL ? 0 : (size_t)(end - input.base) + 4;
+    /* For a few lines this is faster than memmem(), which first builds a table. */
+    for (at += 3; at < input.size; at++) {
+        end = memchr(input.base + at, '\n', input.size - at);
+        if (end == NULL) {
+            return 0;
+        }
+        at = (size_t)(end - input.base);
+        if (memcmp(end - 3, "\r\n\r\n", 4) == 0) {
+            return at + 1;
+        }
+    }
+    return 0;
 }
 
 /* RFC 9110, 5.6.2. */
-static bool is_token_letter(uint8_t letter)
-{
-    return (letter >= '0' && letter <= '9') || (letter >= 'A' && letter <= 'Z') ||
-           (letter >= 'a' && letter <= 'z') ||
-           (letter > 0 && strchr("!#$%&'*+-.^_`|~", letter) != NULL);
-}
+static const bool token_letters[256] = {['0' ... '9'] = true,
+    ['A' ... 'Z'] = true,
+    ['^' ... 'z'] = true,
+    ['!'] = true,
+    ['#' ... '\''] = true,
+    ['*'] = true,
+    ['+'] = true,
+    ['-'] = true,
+    ['.'] = true,
+    ['|'] = true,
+    ['~'] = true};
 
 static bool is_token(struct bytes text)
 {
     for (size_t i = 0; i < text.size; i++) {
-        if (!is_token_letter(text.base[i])) {
+        if (!token_letters[text.base[i]]) {
             return false;
         }
     }

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/byte_search.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "base/try.h"
@@ -384,8 +385,7 @@ enum err quota_ledger_admit(struct quota_ledger *ledger, const struct state *sta
         quota_ledger_skip(ledger, command->term, command->index - 1);
     }
     release_until(ledger, command->applied);
-    if (rest.size == 0 || memmem(rest.base, rest.size, QUOTA_CHARGE_RESOURCE,
-                              strlen(QUOTA_CHARGE_RESOURCE)) == NULL) {
+    if (byte_search(rest, QUOTA_CHARGE_RESOURCE, 'q') == NULL) {
         return ERR_OK;
     }
     earlier = ledger->last;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/admission/admission_pod.h"
 
+#include "base/byte_search.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "schema/builtin.h"
@@ -344,10 +345,9 @@ static void fill_affinity(struct tree *tree, const struct doc *pod, struct doc *
 
 static bool has_security_labels(const struct object *namespace)
 {
-    static const char prefix[] = POD_SECURITY_PREFIX;
     struct bytes labels = object_peek_value(namespace, "metadata", "labels");
 
-    return labels.size > 0 && memmem(labels.base, labels.size, prefix, sizeof prefix - 1) != NULL;
+    return byte_search(labels, POD_SECURITY_PREFIX, '-') != NULL;
 }
 
 static bool is_exempt(const struct admission_pod *admission, const struct doc *pod)

@@ -2,6 +2,7 @@
 #include "writer/batch/identical_pods.h"
 
 #include "base/auto.h"
+#include "base/byte_search.h"
 #include "base/pack.h"
 #include "base/pick.h"
 #include "base/text.h"
@@ -104,7 +105,8 @@ static bool may_copy(struct identical_pods *pods, const struct view *view)
 static size_t find_suffix(struct bytes body, size_t from)
 {
     static const char start[] = "\xb5kube-api-access-"; /* A MessagePack string of 21 bytes. */
-    const uint8_t *found = memmem(body.base + from, body.size - from, start, sizeof start - 1);
+    const uint8_t *found =
+        byte_search(bytes_of(body.base + from, body.size - from), start, start[0]);
     size_t at = found == NULL ? body.size : (size_t)(found - body.base) + sizeof start - 1;
 
     return body.size - at < SUFFIX_SIZE ? body.size : at;

@@ -69,6 +69,38 @@ static void parts_that_cannot_be_are_refused(void **cmocka_state)
         (struct object_key){.resource = bytes_of("a\0b", 3), .name = bytes_of_string("name")});
 }
 
+/* Every byte value at every offset, in every prefix of a key, against the rules for the parts. */
+static void decoding_accepts_exactly_what_encoding_writes(void **state)
+{
+    static const char whole[] = "apps\0replicasets\0shop\0web-1234567";
+
+    (void)state;
+    for (size_t size = 1; size < sizeof whole; size++) {
+        for (size_t change = 0; change < size * 256; change++) {
+            uint8_t text[sizeof whole];
+            struct bytes parts[4] = {{text, 0}};
+            struct object_key key, decoded;
+            size_t part = 0;
+            bool is_valid;
+
+            memcpy(text, whole, size);
+            text[change / 256] = (uint8_t)change;
+            for (size_t i = 0; i < size; i++) {
+                if (text[i] == 0 && part < 3) {
+                    parts[++part].base = text + i + 1;
+                } else {
+                    parts[part].size++;
+                }
+            }
+            key = (struct object_key){
+                .group = parts[0], .resource = parts[1], .namespace = parts[2], .name = parts[3]};
+            is_valid = object_key_validate(&key) == ERR_OK;
+            assert_int_equal(object_key_decode(bytes_of(text, size), &decoded) == ERR_OK, is_valid);
+            assert_true(!is_valid || memcmp(&key, &decoded, sizeof key) == 0);
+        }
+    }
+}
+
 static void bytes_that_are_no_key_are_refused(void **cmocka_state)
 {
     static const struct bytes inputs[] = {
@@ -167,6 +199,7 @@ int main(void)
         cmocka_unit_test(decoding_gives_the_parts_back),
         cmocka_unit_test(parts_that_cannot_be_are_refused),
         cmocka_unit_test(every_byte_of_a_name_is_checked),
+        cmocka_unit_test(decoding_accepts_exactly_what_encoding_writes),
         cmocka_unit_test(bytes_that_are_no_key_are_refused),
         cmocka_unit_test(bytes_sort_as_the_parts_do),
         cmocka_unit_test(a_range_holds_its_resource_or_namespace_and_no_other),

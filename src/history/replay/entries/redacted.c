@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/byte_search.h"
 #include "base/try.h"
 #include "history/replay/index/log_index_store.h"
 #include "log/entry.h"
@@ -52,13 +53,6 @@ void redacted_deinit(struct redacted *redacted)
     *redacted = (struct redacted){0};
 }
 
-static bool has_text(const struct object *object, const char *text)
-{
-    struct bytes body = object_body(object);
-
-    return memmem(body.base, body.size, text, strlen(text)) != NULL;
-}
-
 bool redacted_is(const struct object *object)
 {
     return redacted_is_stub(object) || redacted_has_placeholder(object);
@@ -66,12 +60,12 @@ bool redacted_is(const struct object *object)
 
 bool redacted_has_placeholder(const struct object *object)
 {
-    return has_text(object, REDACTED_VALUE);
+    return byte_search(object_body(object), REDACTED_VALUE, 'B') != NULL;
 }
 
 bool redacted_is_stub(const struct object *object)
 {
-    return has_text(object, REDACTED_ANNOTATION);
+    return byte_search(object_body(object), REDACTED_ANNOTATION, '/') != NULL;
 }
 
 bool redacted_is_partial(const struct object *object)
@@ -313,7 +307,7 @@ bool redacted_adapt_operation(
         return false;
     }
     /* The edit of a partly known string would apply, but lose its new lines. */
-    if (!(has_text(before, REDACTED_VALUE) && delta_edits_text(operation->payload)) &&
+    if (!(redacted_has_placeholder(before) && delta_edits_text(operation->payload)) &&
         delta_apply(object_body(before), operation->payload, &edited) == ERR_OK &&
         keeps_mark(before, buffer_bytes(&edited))) {
         return false;
