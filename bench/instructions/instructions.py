@@ -15,6 +15,7 @@ import platform
 import re
 import sys
 import tempfile
+import time
 from typing import Callable, Iterator
 
 from bench.instructions import cluster_cases, operator_objects
@@ -39,19 +40,29 @@ PERIODIC = "count_pending_pods"
 
 def update(server: Server, collection: str, value: objects.Json, subresource: str,
            change: Callable[[str], objects.Json]) -> Operation:
-    """Create `value`. Each operation sends the last reply back, with `change` of a new time."""
-    server.retry("POST", collection, value)
-    path = "%s/%s%s" % (collection, value["metadata"]["name"], subresource)
-    latest = json.loads(server.ask("GET", path)[1])
+    """Each operation sends back the last reply for a copy of `value`, with `change` of a new time.
 
-    def operation(number: int) -> None:
-        latest.update(change("2026-01-01T00:%02d:%02d.000000Z" % divmod(number, 60)))
+    An update costs more if it moves the time in managedFields, which counts seconds. Each copy was
+    last written in an earlier second, as in a real cluster, so that the load has no effect.
+    """
+    def put(latest: objects.Json, now: str) -> objects.Json:
+        path = "%s/%s%s" % (collection, latest["metadata"]["name"], subresource)
         code, reply = server.connection.fetch(
-            "PUT", path, json.dumps(latest, separators=(",", ":")).encode(),
+            "PUT", path, json.dumps({**latest, **change(now)}, separators=(",", ":")).encode(),
             headers={"Accept": JSON, "Content-Type": JSON, "User-Agent": "bench"})
         expect(code == 200, "PUT %s succeeds: %r" % (path, reply[:500]))
-        latest.update(json.loads(reply))
+        return json.loads(reply)
 
+    def create(number: int) -> objects.Json:
+        metadata = {**value["metadata"], "name": "%s%02d" % (value["metadata"]["name"], number)}
+        return json.loads(server.must("POST", collection, {**value, "metadata": metadata}))
+
+    def operation(number: int) -> None:
+        put(copies[number], "2026-01-01T00:00:02.000000Z")
+
+    copies = [put(create(number), "2026-01-01T00:00:01.000000Z")
+              for number in range(Case.warm_up + Case.rounds)]
+    time.sleep(1)
     return operation
 
 
