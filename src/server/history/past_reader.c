@@ -115,7 +115,7 @@ static bool has_erased_objects(const struct core_read_past *request)
     return object != NULL;
 }
 
-static enum err read_past(struct past_job *job, const struct past_log *plain)
+static enum err read_point(struct past_job *job, const struct past_log *plain)
 {
     AUTO(past_cache_deinit) struct past_cache cache = {0};
     const struct past_log cached = past_log_with_cache(plain, &cache), *log = &cached;
@@ -136,7 +136,6 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
         named.key = object_key_bytes_of(&namespace);
         scope.also = &named;
     }
-    TRY(coverage_start_find(log, &request->coverage.start));
     if (request->gone.size != 0) {
         TRY(last_seen_find(log, object_key_bytes_of(&request->gone), &request->when));
     }
@@ -171,6 +170,22 @@ static enum err read_past(struct past_job *job, const struct past_log *plain)
         return ERR_GONE;
     }
     return request->fork != NULL ? make_fork(reading) : ERR_OK;
+}
+
+/* To find the start of a log that has never expired, its first entries must be decoded. */
+static enum err read_past(struct past_job *job, const struct past_log *log)
+{
+    struct core_read_past *request = LIST_ITEM(job, struct reading, job)->request;
+    struct archive_floor floor;
+    bool is_skipped;
+    enum err err;
+
+    TRY(log->ops->get_floor(log->archive, &floor));
+    is_skipped = request->skips_start && floor.index <= 1;
+    TRY(is_skipped ? ERR_OK : coverage_start_find(log, &request->coverage.start));
+    err = read_point(job, log);
+    TRY(is_skipped && err != ERR_OK ? coverage_start_find(log, &request->coverage.start) : ERR_OK);
+    return err;
 }
 
 static size_t size_of_state(const struct view *view)
