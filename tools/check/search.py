@@ -38,6 +38,7 @@ FAILURES_MAX = 3  # Of one target. More would probably show the same fault.
 SEED_MAX = (1 << 31) - 1000
 SKIPPED = 77
 LINES_SHOWN, COLUMNS_MAX, PROGRESS_INTERVAL_S = 15, 400, 300
+SIGNAL_INTERVAL_S = 0.1
 
 
 class Run(NamedTuple):
@@ -69,6 +70,7 @@ class Search:
         self.skipped: Set[str] = set()  # The tests that cannot run at all.
         self.skips: Set[skips.Skip] = set()
         self.is_interrupted = False
+        self.has_signal = False  # Set by the signal handler, which must not take the lock.
 
     def can_start(self, target: Target, left: float) -> bool:
         name = target.test.name
@@ -184,19 +186,25 @@ class Search:
                 with contextlib.suppress(ProcessLookupError):
                     os.killpg(pid, signal.SIGINT)
 
+    def on_signal(self, *_: object) -> None:
+        """An exception could arrive while the workers are starting, and leave them running."""
+        self.has_signal = True
+
     def run(self) -> None:
         self.folder.mkdir(exist_ok=True)
         cores = len(os.sched_getaffinity(0))
         with concurrent.futures.ThreadPoolExecutor(cores) as pool:
             workers = [pool.submit(self.work) for _ in range(cores)]
-            try:
-                while concurrent.futures.wait(workers, PROGRESS_INTERVAL_S).not_done:
+            reported = time.monotonic()
+            while concurrent.futures.wait(workers, SIGNAL_INTERVAL_S).not_done:
+                if self.has_signal and not self.is_interrupted:
+                    self.interrupt()
+                if time.monotonic() - reported >= PROGRESS_INTERVAL_S:
+                    reported = time.monotonic()
                     with self.lock:
                         print("check: %d runs, %d failed; running: %s" % (
                             len(self.runs), sum(run.code != 0 for run in self.runs),
                             " ".join(self.running)), flush=True)
-            except KeyboardInterrupt:
-                self.interrupt()
         for worker in workers:
             worker.result()
 
@@ -239,12 +247,12 @@ def main() -> int:
     # A test may print anything, whatever the locale is.
     sys.stdout = open(sys.stdout.fileno(), "w", encoding="utf-8", closefd=False)
     os.nice(NICENESS)
-    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        signal.signal(number, signal.default_int_handler)
     search = Search(build, targets, float(sys.argv[3]))
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        signal.signal(number, search.on_signal)
     search.run()
     has_passed = search.finish()
-    return 130 if search.is_interrupted else int(not has_passed)
+    return 130 if search.has_signal else int(not has_passed)
 
 
 if __name__ == "__main__":
