@@ -22,8 +22,8 @@ from tests.e2e import machine
 from tests.support import selection
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
-SCRIPT = ('trap "exit 0" TERM; echo "$MODE it is"; [ "$MODE $PASSWORD" = "fast good" ] || exit 3; '
-          'sleep 9999 & wait')
+SCRIPT = ('trap "exit 0" TERM; [ $MODE = fast ] || echo "invalid mode $MODE"; '
+          '[ "$MODE $PASSWORD" = "fast good" ] || exit 3; sleep 9999 & wait')
 TYPO = "a-password-with-a-typo"
 ENCODED = base64.b64encode(TYPO.encode()).decode()
 
@@ -130,7 +130,7 @@ def a_config_map_hurts_at_the_next_restart(shop):
     text = shop.expect_incident("api", "CrashLoop", (
         "deployment/api +CrashLoop.*exits with code 3.*cause: +configmap/api: "
         "data.mode fast → fsat.*reason: +dependency"))
-    shop.here.until(lambda: re.search("(?s)log: +fsat it is.*shares words with the error",
+    shop.here.until(lambda: re.search("(?s)log: +invalid mode fsat.*shares words with the error",
                                       shop.shell("reckon incidents deployment/api -n shop")),
                     "the log is printed and used")
     shop.undo("api", text)

@@ -43,7 +43,7 @@ def fnv_1a(word):
 
 
 def the_log_decides_between_two_edits(shop, command):
-    shop.deploy("cart", command=["sh", "-c", "echo customer$((4700 + 11)); " + SCRIPT])
+    shop.deploy("cart", command=["sh", "-c", "echo unknown customer$((4700 + 11)); " + SCRIPT])
     shop.k("patch", "configmap", "cart", "-p", '{"data":{"mode":"fsat"}}')
     shop.k("set", "env", "deployment/cart", "POOL=20")
     # The command fails until the mirror has recorded the Deployment.

@@ -30,6 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)word_set_add_encoded(&words, scan.text);
     word_set_add(&words, doc_bytes(&before));
     CHECK(word_set_add_encoded(&copy, word_set_encode(&words, &arena)));
+    word_set_keep_errors(&words);
     CHECK(copy.count == words.count);
     CHECK(change_risk_mention(&(struct diff_field){scan.text, &before, &after}, &words, &arena) <=
           MENTION_VALUE);
