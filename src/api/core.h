@@ -125,14 +125,12 @@ struct core_read_past {
     bool is_exact;            /* The objects must be as they were stored, without erased data. */
     struct error error;       /* After ERR_GONE: set if erased data is the cause. */
     core_read_past_fn on_done;
-    enum err result;            /* As for past_find() and past_complete_state(). */
-    struct view *view;          /* The caller's; NULL unless result is ERR_OK. */
-    uint64_t revision, time_ms; /* The last one in the view, and its time. */
-    uint64_t other_revision;    /* Timestamps are out of order, and could mean this one; or 0. */
-    /* After a success, `coverage.start` may stay zeroed if the log has all of its entries. */
-    bool skips_start;
+    enum err result;               /* As for past_find() and past_complete_state(). */
+    struct view *view;             /* The caller's; NULL unless result is ERR_OK. */
+    uint64_t revision, time_ms;    /* The last one in the view, and its time. */
+    uint64_t other_revision;       /* Timestamps are out of order, and could mean this one; or 0. */
     bool seeks_erased, has_erased; /* Whether to look for erased data in `range`; the result. */
-    struct coverage_read coverage; /* Its `start` is set whatever the result is. */
+    struct coverage_read coverage; /* Its `start` is also set after a failure. */
     struct core *core;             /* Private. */
     struct env *home;              /* Private. */
     struct env_job job;            /* Private. */

@@ -337,8 +337,8 @@ enum err exchange_past_prepare_read(struct exchange *exchange)
         .namespace = route->namespace,
         .fork = exchange->forking,
         .is_exact = !exchange->past.is_asked,
-        .skips_start = route->kind != NULL && exchange->past.gone.size == 0 &&
-                       !view_is_mirror(exchange->shared->window.view),
+        .coverage.skips_start = route->kind != NULL && exchange->past.gone.size == 0 &&
+                                !view_is_mirror(exchange->shared->window.view),
         .seeks_erased = seeks_erased(exchange)};
     if (is_discovery(route)) {
         return object_key_range_of(bytes_of_string(CRD_GROUP), bytes_of_string(CRD_RESOURCE),

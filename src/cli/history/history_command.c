@@ -147,6 +147,7 @@ static void copy_flags(struct history_request *request, const struct arguments *
     _Generic(arguments->flag, const char *: copy_text, struct flag_list: copy_list,                \
         bool: copy_switch, uint64_t: copy_number)(&request->member, &arguments->flag);
     /* clang-format on */
+#include "base/check.h"
 #include "cli/subcommand.def"
 }
 
@@ -161,6 +162,7 @@ static void set_audit_fields(struct query_question *question, const struct argum
         question->request.image = bytes_of_string(operands[0]);
     }
     if (question->verb == QUERY_WHO_CAN) {
+        CHECK(operands[0] != NULL && operands[1] != NULL);
         question->request.verb = bytes_of_string(operands[0]);
         question->request.type =
             operands[1][0] == '/' ? bytes_of_string(operands[1]) : question->request.type;

@@ -36,6 +36,7 @@ struct coverage_restore {
 
 /* What a worker finds out about a past state, for the thread that answers. */
 struct coverage_read {
+    bool skips_start; /* The caller's: after a success, `start` stays 0 if nothing has expired. */
     struct coverage_start start;
     struct coverage_restore restore; /* The one that discarded the requested state, if any. */
 };

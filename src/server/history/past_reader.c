@@ -181,7 +181,7 @@ static enum err read_past(struct past_job *job, const struct past_log *log)
     enum err err;
 
     TRY(log->ops->get_floor(log->archive, &floor));
-    is_skipped = request->skips_start && floor.index <= 1;
+    is_skipped = request->coverage.skips_start && floor.index <= 1;
     TRY(is_skipped ? ERR_OK : coverage_start_find(log, &request->coverage.start));
     err = read_point(job, log);
     TRY(is_skipped && err != ERR_OK ? coverage_start_find(log, &request->coverage.start) : ERR_OK);
