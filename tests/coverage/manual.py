@@ -24,6 +24,7 @@ SAYS_EXPIRED = "older than the retained history"
 NOT_RUN = {
     r"^(kubectl (create clusterrole|get rollbackdeadlines|get --raw /openapi)|reckon kubeconfig)|"
     r"reckon (apply|confirm)(?! --dry-run --fail)|/record/apply": "it reads no history",
+    r"^reckon copy |--data 2026\b": "it needs a backup, and tests/e2e/copy compares its answers",
     r"^(reckon ui|ssh )": "tests/e2e/ui opens the pages",
     r"^(reckon server|until )|/tmp/try/kubeconfig|plan\.json": "it needs the fork's server",
     r"policy\.yaml|incidents --undo|--plan 4710": "it needs the output of an earlier step"}
