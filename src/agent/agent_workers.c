@@ -14,6 +14,10 @@ void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopt
     struct pod_worker *worker;
     enum err err;
 
+    /* A status update can learn of it before the watch does. */
+    if (node_is_displaced(agent->node)) {
+        agent_workers_set_displaced(agent, true);
+    }
     if (agent->is_displaced) {
         return;
     }
