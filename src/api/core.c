@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "api/core_subscriber.h"
 #include "api/fairness/fairness_metrics.h"
 #include "api/webhook/webhook_client_metrics.h"
 #include "base/beacon.h"
@@ -10,7 +11,8 @@
 #include "base/env_lazy_post.h"
 #include "base/memory_budget.h"
 
-enum { DELIVERIES_MAX = 16 }; /* Batches on their way to one front. */
+enum { DELIVERIES_MAX = 16 };                      /* Batches on their way to one front. */
+enum { IDLE_DELIVERIES_MAX = DELIVERIES_MAX / 2 }; /* An idle front must not hold up the others. */
 
 #define NOBODY_KNOWS UINT64_MAX
 
@@ -21,7 +23,8 @@ struct subscriber {
     struct env *home;
     core_batch_fn on_batch;
     void *data;
-    unsigned deliveries; /* On their way, or on their way back. */
+    unsigned deliveries;              /* On their way, or on their way back. */
+    const struct beacon *connections; /* Their number; NULL if it is not known. */
     bool may_lag;
     bool has_missed; /* A batch. */
 };
@@ -105,6 +108,25 @@ static bool is_congested(const struct core *core)
     return false;
 }
 
+static bool is_idle(const struct subscriber *subscriber)
+{
+    return subscriber->connections != NULL && beacon_see(subscriber->connections) == 0;
+}
+
+static void on_woken(struct env_job *job)
+{
+    free(job);
+}
+
+static void wake(struct env *home)
+{
+    struct env_job *job = calloc(1, sizeof *job);
+
+    CHECK(job != NULL);
+    job->on_done = on_woken;
+    env_post(home, job);
+}
+
 /* A front that gets nothing of this batch must not go on as if nothing was missing. */
 static void deliver(struct subscriber *subscriber, struct feed_batch *batch)
 {
@@ -114,9 +136,17 @@ static void deliver(struct subscriber *subscriber, struct feed_batch *batch)
     *delivery = (struct delivery){.subscriber = subscriber, .batch = feed_batch_ref(batch)};
     delivery->job.on_done = on_delivered;
     delivery->is_urgent = ++subscriber->deliveries >= DELIVERIES_MAX;
-    /* A subscriber that may lag needs its batches only before the next job that it is given. */
-    if (subscriber->may_lag && !delivery->is_urgent && !feed_batch_is_erasing(batch)) {
+    if (delivery->is_urgent || feed_batch_is_erasing(batch)) {
+        env_post(subscriber->home, &delivery->job);
+    } else if (subscriber->may_lag) {
+        /* It needs its batches only before the next job that it is given. */
         env_lazy_post(subscriber->home, &delivery->job);
+    } else if (is_idle(subscriber) && subscriber->deliveries < IDLE_DELIVERIES_MAX) {
+        /* The turn that accepts a connection takes them, before any request can be read. */
+        env_lazy_post(subscriber->home, &delivery->job);
+        if (!is_idle(subscriber)) {
+            wake(subscriber->home); /* That turn may have ended meanwhile. */
+        }
     } else {
         env_post(subscriber->home, &delivery->job);
     }
@@ -346,6 +376,15 @@ void core_allow_lag(struct core *core, const void *data)
     }
 }
 
+void core_set_connections(struct core *core, const void *data, const struct beacon *connections)
+{
+    for (unsigned i = 0; i < core->subscribers_count; i++) {
+        if (core->subscribers[i].data == data) {
+            core->subscribers[i].connections = connections;
+        }
+    }
+}
+
 /* -- Writes ------------------------------------------------------------------------------------ */
 
 static void on_write_done(struct env_job *job)
@@ -363,7 +402,7 @@ static bool is_wake_up_due(const struct core *core, const struct env *home)
     }
     for (unsigned i = 0; i < core->subscribers_count; i++) {
         if (core->subscribers[i].home == home) {
-            return !core->subscribers[i].may_lag;
+            return !core->subscribers[i].may_lag && !is_idle(&core->subscribers[i]);
         }
     }
     return false;

@@ -224,10 +224,6 @@ typedef void (*core_batch_fn)(void *data, struct feed_batch *batch);
 struct view *core_subscribe(
     struct core *core, struct env *home, core_batch_fn on_batch, void *data);
 
-/* Core thread: the subscriber with this `data` serves no watches and may be busy for long. The
- * others do not wait for it. When it has fallen behind, its next batch is a reset. */
-void core_allow_lag(struct core *core, const void *data);
-
 /* Core thread: from now on everything is refused with ERR_SHUTDOWN. */
 void core_close(struct core *core);
 

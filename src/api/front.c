@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/apply/exchange_deadline.h"
+#include "api/core_subscriber.h"
 #include "api/identity/revocation.h"
 #include "base/check.h"
 #include "base/doc_json.h"
@@ -47,7 +48,7 @@ static void on_accepted(void *data, struct env_stream *stream)
 {
     struct front *front = data;
 
-    if (front->connections_count >= FRONT_CONNECTIONS_MAX) {
+    if (beacon_see(&front->connections_count) >= FRONT_CONNECTIONS_MAX) {
         env_stream_destroy(&stream);
         return;
     }
@@ -103,7 +104,7 @@ static void on_stopped_due(struct env_job *job)
 static void try_to_stop(struct front *front)
 {
     if (!front->is_stopping || front->has_stopped || front->shared.waiting > 0 ||
-        front->connections_count > 0) {
+        beacon_see(&front->connections_count) > 0) {
         return;
     }
     front->has_stopped = true;
@@ -192,6 +193,7 @@ static void start(struct front *front)
 {
     exchange_shared_init(&front->shared, front->env, front->core,
         core_subscribe(front->core, front->env, on_batch, front));
+    core_set_connections(front->core, front, &front->connections_count);
     env_timer_start(front->timer, TICK_MS, TICK_MS);
 }
 

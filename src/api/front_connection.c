@@ -118,7 +118,7 @@ static void note_held(struct front_connection *connection)
 static void release(struct front_connection *connection)
 {
     budget_hold(core_held(connection->front->core), &connection->held, 0);
-    connection->front->connections_count--;
+    beacon_add(&connection->front->connections_count, (uint64_t)-1);
     front_line_deinit(&connection->line);
     buffer_deinit(&connection->input);
     buffer_deinit(&connection->upload);
@@ -786,7 +786,7 @@ void front_connection_begin(struct front *front, struct env_stream *stream)
     buffer_init(&connection->upload, INPUT_MAX);
     connection->deadline_ms = now_of(connection) + FRONT_HANDSHAKE_MS;
     list_push_back(&front->connections, &connection->link);
-    front->connections_count++;
+    beacon_add(&front->connections_count, 1);
     if (front_line_init(
             &connection->line, front->env, front->tls, stream, on_written, connection) != ERR_OK) {
         close_now(connection);

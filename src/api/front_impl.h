@@ -10,6 +10,7 @@
 
 #include "api/exchange.h"
 #include "api/front.h"
+#include "base/beacon.h"
 
 /* What is said, with 408, about a request that does not arrive within FRONT_REQUEST_MS. */
 #define FRONT_LATE_TEXT "the request did not arrive within 30 seconds"
@@ -25,7 +26,7 @@ struct front {
     char address[ENV_ADDRESS_MAX];
     struct exchange_shared shared;
     struct list connections;
-    unsigned connections_count; /* Also those that wait for their last writes. */
+    struct beacon connections_count; /* Also those that wait for their last writes. */
     bool is_stopping;
     bool has_stopped;
     struct env *home;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "controllers/crew_impl.h"
 
 /* A queued log entry with its changes, or a heartbeat of one object at `at_ms`. */
@@ -25,6 +26,12 @@ void crew_mail_init(struct crew_mail *mail)
 bool crew_mail_is_empty(const struct crew_mail *mail)
 {
     return list_is_empty(&mail->letters) && !mail->is_ended && !mail->is_begun && !mail->is_lossy;
+}
+
+bool crew_mail_can_wait(const struct crew_mail *mail)
+{
+    return !mail->is_urgent && !mail->is_ended && !mail->is_begun && !mail->is_lossy &&
+           mail->changes_count <= CREW_MAIL_WAITING_MAX;
 }
 
 void crew_mail_take(struct crew_mail *mail, struct crew_mail *from)
@@ -97,6 +104,14 @@ static struct update *add_update(struct crew_mail *mail, enum crew_letter_kind k
     return update;
 }
 
+static bool is_event_write(const struct change *change)
+{
+    struct object_key key;
+
+    return change->after != NULL && object_key_decode(change_key(change), &key) == ERR_OK &&
+           key.group.size == 0 && text_is(key.resource, "events");
+}
+
 void crew_mail_applied(struct crew_mail *mail, const struct change_list *changes, uint64_t index)
 {
     struct update *update = NULL;
@@ -113,6 +128,9 @@ void crew_mail_applied(struct crew_mail *mail, const struct change_list *changes
     }
     update->index = index;
     mail->changes_count += changes->count;
+    for (uint32_t i = 0; !mail->is_urgent && i < changes->count; i++) {
+        mail->is_urgent = !is_event_write(&changes->items[i]);
+    }
 }
 
 void crew_mail_heard(struct crew_mail *mail, struct object *object, uint64_t at_ms)
@@ -120,6 +138,7 @@ void crew_mail_heard(struct crew_mail *mail, struct object *object, uint64_t at_
     const struct change change = {.after = object};
     struct update *update = NULL;
 
+    mail->is_urgent = true;
     if (mail->heard_count < CREW_MAIL_MAX) {
         update = add_update(mail, CREW_LETTER_HEARTBEAT, &change, 1);
     }
@@ -137,6 +156,7 @@ void crew_mail_answered(struct crew_mail *mail, struct crew_proposal *proposal, 
         .is_committed = is_committed,
         .index = index,
         .now_ms = now_ms};
+    mail->is_urgent = true;
     list_push_back(&mail->letters, &proposal->answer.letter.link);
 }
 

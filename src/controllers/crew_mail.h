@@ -16,19 +16,25 @@
 #include "controllers/crew.h"
 
 #define CREW_MAIL_MAX 65536
+#define CREW_MAIL_WAITING_MAX 256
 
 struct crew_mail {
     struct list letters;
     uint32_t changes_count;
     uint32_t heard_count;
-    bool is_ended; /* Call crew_end() first. */
-    bool is_begun; /* Call crew_begin(), after any crew_end(). */
-    bool is_lossy; /* A change was dropped: call crew_miss() last. */
+    bool is_urgent; /* A message is about something else than a new or updated Event. */
+    bool is_ended;  /* Call crew_end() first. */
+    bool is_begun;  /* Call crew_begin(), after any crew_end(). */
+    bool is_lossy;  /* A change was dropped: call crew_miss() last. */
 };
 
 void crew_mail_init(struct crew_mail *mail);
 
 bool crew_mail_is_empty(const struct crew_mail *mail);
+
+/* Whether the messages are only about new and updated Events, at most CREW_MAIL_WAITING_MAX.
+ * Controllers expire, count and collect Events, and none of that is urgent. */
+bool crew_mail_can_wait(const struct crew_mail *mail);
 
 /* Move all messages of `from` into `mail`, which must be empty. */
 void crew_mail_take(struct crew_mail *mail, struct crew_mail *from);

@@ -30,6 +30,7 @@ enum {
     HELD_UP_MS = 1000,
     OUTAGE_MS = 10000, /* After this time without a leader, all timers restart. */
     FOLLOW_MS = 100,   /* A follower collects changes for this long. */
+    WAIT_MS = 1000,    /* The leader collects changes that can wait for this long. */
     COUNT_MS = 1000,
     COUNT_MAX_MS = 15000,
     USER_MAX = 128,
@@ -80,7 +81,7 @@ struct reactor_host {
     bool is_stopped;
     bool is_turning; /* turn_timer expires at once. */
     bool is_thinking;
-    bool is_collecting; /* turn_timer expires within FOLLOW_MS. */
+    bool is_collecting; /* turn_timer expires within FOLLOW_MS, or WAIT_MS on the leader. */
 };
 
 /* -- What the crew asks for, on the worker ----------------------------------------------------- */
@@ -353,6 +354,18 @@ static void turn_soon(struct reactor_host *host)
     }
 }
 
+/* On the leader. The timers of controllers are not delayed. */
+static void turn_later(struct reactor_host *host)
+{
+    if (!host->is_turning && !host->is_thinking && !host->is_collecting) {
+        const uint64_t now_ms = env_wall_ms(host->options.env), next_ms = host->thinking.next_ms;
+        const uint64_t left_ms = next_ms > now_ms ? next_ms - now_ms : 0;
+
+        host->is_collecting = true;
+        env_timer_start(host->turn_timer, left_ms < WAIT_MS ? left_ms : WAIT_MS, 0);
+    }
+}
+
 static void note_schedule(const struct deciding *deciding, enum err result)
 {
     struct reactor_host *host = deciding->host;
@@ -553,7 +566,11 @@ static void on_changed(void *data, const struct change_list *changes)
     }
     crew_mail_applied(
         &host->mail, changes, state_stat(state_machine_state(host->options.machine)).index);
-    turn_soon(host);
+    if (host->term != 0 && changes->count > 0 && crew_mail_can_wait(&host->mail)) {
+        turn_later(host);
+    } else {
+        turn_soon(host);
+    }
 }
 
 static void on_heard(void *data, struct object *object)
@@ -628,6 +645,7 @@ void reactor_host_follow(struct reactor_host *host)
     crew_mail_end(&host->mail);
     scheduler_metrics_end(&host->figures);
     host->term = term;
+    host->is_collecting = false;
     turn_soon(host);
     ask_for_newest(host);
 }

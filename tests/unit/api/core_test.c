@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "api/core.h"
+#include "api/core_subscriber.h"
 #include "state/command.h"
 #include "state/state.h"
 #include "support/posix_world.h"
@@ -259,6 +260,38 @@ static void a_busy_front_without_connections_holds_up_no_other(void **cmocka_sta
     tear_down();
 }
 
+static void a_front_without_connections_gets_every_batch(void **cmocka_state)
+{
+    struct change_list changes = {0};
+    struct beacon connections = {0};
+    struct posix_world idle;
+    int resets = 0;
+    (void)cmocka_state;
+
+    set_up();
+    posix_world_init(&idle);
+    view_unref(core_subscribe(bench.core, bench.world.env, on_batch, NULL));
+    view_unref(core_subscribe(bench.core, idle.env, on_lagging_batch, &resets));
+    core_set_connections(bench.core, &resets, &connections);
+    for (int i = 1; i <= 100; i++) {
+        beacon_show(&connections, i % 20 == 0);
+        put(bench.state, "a", &changes);
+        core_applied(bench.core, &changes);
+        change_list_clear(&changes);
+        posix_world_run_for(&bench.world, 1);
+        posix_world_run_until(&bench.world, &bench.batches, i);
+        if (i % 10 == 0) {
+            posix_world_run_for(&idle, 1);
+            assert_int_equal(bench.lagging_revision, bench.last_revision);
+        }
+    }
+    assert_int_equal(resets, 0);
+    posix_world_run_for(&bench.world, 1);
+    posix_world_deinit(&idle);
+    change_list_deinit(&changes);
+    tear_down();
+}
+
 /* At shutdown, a front's thread can handle its last batch after the core's loop has stopped. */
 static void a_receipt_may_arrive_after_the_core_is_destroyed(void **cmocka_state)
 {
@@ -290,6 +323,7 @@ int main(void)
         cmocka_unit_test(the_changes_of_a_turn_come_as_one_batch),
         cmocka_unit_test(who_is_alone_knows_what_is_newest),
         cmocka_unit_test(a_busy_front_without_connections_holds_up_no_other),
+        cmocka_unit_test(a_front_without_connections_gets_every_batch),
         cmocka_unit_test(a_receipt_may_arrive_after_the_core_is_destroyed),
     };
 

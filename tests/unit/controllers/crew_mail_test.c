@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include "base/auto.h"
 #include "base/text.h"
 #include "support/crew_rig.h"
 #include "unit/unit.h"
@@ -167,4 +168,62 @@ TEST(a_queue_overflow_causes_a_full_resync)
     assert_int_equal(told.last, 'b');
     assert_int_equal(told.looks, 1 + 2);
     crew_rig_deinit(&rig);
+}
+
+static void put_event(struct crew_rig *rig, unsigned count)
+{
+    char yaml[128];
+
+    (void)snprintf(
+        yaml, sizeof yaml, "{apiVersion: v1, kind: Event, metadata: {name: e}, count: %u}", count);
+    crew_rig_put(rig, yaml);
+}
+
+TEST(a_limited_number_of_event_writes_can_wait)
+{
+    struct crew_rig rig;
+
+    begin(&rig);
+    for (unsigned count = 1; count <= CREW_MAIL_WAITING_MAX; count++) {
+        put_event(&rig, count);
+        assert_true(crew_mail_can_wait(&rig.mail));
+    }
+    put_event(&rig, 0);
+    assert_false(crew_mail_can_wait(&rig.mail));
+    crew_rig_deinit(&rig);
+}
+
+TEST(no_other_message_can_wait)
+{
+    enum { OTHER_KIND, DELETION, HEARTBEAT, BEGIN, END, LOSS, CASES };
+    const struct object_key key = object_key_of("", "events", "default", "e");
+    struct crew_rig rig;
+
+    for (int one = 0; one < CASES; one++) {
+        AUTO(view_release) struct view *view = NULL;
+        struct change deletion = {.revision = 1};
+
+        begin(&rig);
+        put_event(&rig, 1);
+        view = state_view(rig.state);
+        deletion.before = view_get(view, &key);
+        if (one == OTHER_KIND) {
+            put_map(&rig, "a");
+        } else if (one == DELETION) {
+            crew_mail_applied(
+                &rig.mail, &(struct change_list){.items = &deletion, .count = 1}, rig.index);
+        } else if (one == HEARTBEAT) {
+            crew_mail_heard(&rig.mail, deletion.before, 0);
+        } else if (one == BEGIN) {
+            crew_mail_begin(&rig.mail);
+        } else if (one == END) {
+            crew_mail_end(&rig.mail);
+        } else {
+            rig.mail.is_lossy = true;
+        }
+        put_event(&rig, 2);
+        assert_false(crew_mail_can_wait(&rig.mail));
+        view_release(&view);
+        crew_rig_deinit(&rig);
+    }
 }
