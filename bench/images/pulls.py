@@ -3,6 +3,7 @@
 
 import argparse
 import contextlib
+import functools
 import io
 import itertools
 import json
@@ -29,6 +30,7 @@ from tests.twin.images.registry import Layer, Registry
 
 HOST = "127.0.0.1"
 LAYER_PERCENTS = (10, 4, 16, 40, 2, 20, 6, 2)
+SMALL_LAYERS = [20000] * 40  # Bytes.
 METRICS = (("time", "s"), ("CPU", "s"), ("peak memory", "MiB"))
 CONTAINERD_CONFIG = """version = 2
 disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.v1.aufs",
@@ -44,10 +46,10 @@ def system_files() -> Iterator[pathlib.Path]:
             yield from (pathlib.Path(folder, name) for name in sorted(names))
 
 
-def create_layers(megabytes: int) -> Iterator[Layer]:
+def create_layers(sizes: list[int]) -> Iterator[Layer]:
     files = system_files()
-    for percent in LAYER_PERCENTS:
-        content, size = io.BytesIO(), megabytes * percent * 10000
+    for size in sizes:
+        content = io.BytesIO()
         with tarfile.open(fileobj=content, mode="w", dereference=True) as archive:
             while content.tell() < size:
                 path = next(files)
@@ -129,6 +131,7 @@ def pull_with_containerd(reference: str) -> Sample:
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--reckon", default=str(ROOT / "build/release/reckon"))
+    parser.add_argument("--earlier", help="a reckon binary to compare with, instead of containerd")
     parser.add_argument("--out", default=os.devnull)
     parser.add_argument("--megabytes", type=int, default=1000, help="the image's unpacked size")
     parser.add_argument("--samples", type=int, default=3)
@@ -146,21 +149,25 @@ def main() -> None:
     with (tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder,
           Registry(pathlib.Path(folder), HOST) as registry,
           open(options.out, "w", encoding="utf-8") as out):
-        layers = list(create_layers(options.megabytes))
+        layers = list(create_layers([options.megabytes * one * 10000 for one in LAYER_PERCENTS]))
         registry.push("1", layers)
+        registry.push("2", list(create_layers(SMALL_LAYERS)))
         print("%d MB compressed" % (sum(len(one.blob) for one in layers) / 1e6))
-        print("%-8s %-12s %8s %10s" % ("latency", "metric", "reckon", "containerd"))
+        name = "earlier" if options.earlier else "containerd"
+        pull_with_peer = (functools.partial(pull_with_reckon, options.earlier) if options.earlier
+                          else pull_with_containerd)
+        print("%-10s %-12s %8s %10s" % ("case", "metric", "reckon", name))
         slow_port = DelayingProxy(registry.port, 0.1).server_address[1]
-        for case, port in ("none", registry.port), ("100 ms", slow_port):
-            reference = "%s:%d/images:1" % (HOST, port)
-            pairs = [(pull_with_reckon(options.reckon, reference), pull_with_containerd(reference))
+        for case, port, tag in (("none", registry.port, 1), ("100 ms", slow_port, 1),
+                                ("40 layers", registry.port, 2)):
+            reference = "%s:%d/images:%d" % (HOST, port, tag)
+            pairs = [(pull_with_reckon(options.reckon, reference), pull_with_peer(reference))
                      for _ in range(options.samples)]
             for i, (metric, unit) in enumerate(METRICS):
                 ours, peer = (statistics.median(one[i] for one in side) for side in zip(*pairs))
-                print("%-8s %-12s %8.2f %10.2f %s" % (case, metric, ours, peer, unit), flush=True)
+                print("%-10s %-12s %8.2f %10.2f %s" % (case, metric, ours, peer, unit), flush=True)
                 print(json.dumps({"bench": "images", "case": case, "metric": metric, "value": ours,
-                                  "unit": unit, "peer": "containerd", "ratio": ours / peer}),
-                      file=out)
+                                  "unit": unit, "peer": name, "ratio": ours / peer}), file=out)
 
 
 if __name__ == "__main__":

@@ -47,14 +47,26 @@ static enum err await_channel(int channel, short events, uint64_t until_ms)
     return ready > 0 ? ERR_OK : ERR_TIMEOUT;
 }
 
-/* `fd` goes with the first byte. */
-static enum err send_all(int channel, struct bytes data, int fd, uint64_t until_ms)
+static void skip_sent(struct iovec parts[2], size_t sent)
 {
-    union rights rights = {.space = {0}};
-    struct iovec part = {.iov_len = data.size};
-    struct msghdr message = {.msg_iov = &part, .msg_iovlen = 1};
+    for (size_t i = 0; i < 2 && sent > 0; i++) {
+        const size_t size = sent < parts[i].iov_len ? sent : parts[i].iov_len;
 
-    memcpy((void *)&part.iov_base, (const void *)&data.base, sizeof part.iov_base);
+        parts[i].iov_base = (char *)parts[i].iov_base + size;
+        parts[i].iov_len -= size;
+        sent -= size;
+    }
+}
+
+/* One call sends both parts, so that the receiver wakes once. `fd` goes with the first byte. */
+static enum err send_all(int channel, struct iovec header, struct bytes content, int fd)
+{
+    const uint64_t until_ms = command_now_ms() + TRANSFER_MS;
+    union rights rights = {.space = {0}};
+    struct iovec parts[2] = {header, {.iov_len = content.size}};
+    struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+
+    memcpy((void *)&parts[1].iov_base, (const void *)&content.base, sizeof parts[1].iov_base);
     if (fd >= 0) {
         rights.header = (struct cmsghdr){
             .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS, .cmsg_len = CMSG_LEN(sizeof fd)};
@@ -62,7 +74,7 @@ static enum err send_all(int channel, struct bytes data, int fd, uint64_t until_
         message.msg_control = &rights;
         message.msg_controllen = sizeof rights;
     }
-    while (part.iov_len > 0) {
+    while (parts[0].iov_len + parts[1].iov_len > 0) {
         ssize_t sent = sendmsg(channel, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
 
         if (sent < 0 && errno != EAGAIN && errno != EINTR) {
@@ -72,8 +84,7 @@ static enum err send_all(int channel, struct bytes data, int fd, uint64_t until_
             TRY(await_channel(channel, POLLOUT, until_ms));
             continue;
         }
-        part.iov_base = (char *)part.iov_base + sent;
-        part.iov_len -= (size_t)sent;
+        skip_sent(parts, (size_t)sent);
         message.msg_controllen = 0;
     }
     return ERR_OK;
@@ -81,15 +92,13 @@ static enum err send_all(int channel, struct bytes data, int fd, uint64_t until_
 
 enum err child_send(int channel, uint8_t type, struct bytes content, int fd)
 {
-    const uint64_t until_ms = command_now_ms() + TRANSFER_MS;
     uint8_t header[CHILD_HEADER_SIZE] = {type};
 
     if (content.size > CHILD_MESSAGE_MAX) {
         return ERR_TOO_BIG;
     }
     bytes_put_u32(header + 1, (uint32_t)content.size);
-    TRY(send_all(channel, bytes_of(header, sizeof header), fd, until_ms));
-    return send_all(channel, content, -1, until_ms);
+    return send_all(channel, (struct iovec){header, sizeof header}, content, fd);
 }
 
 /* A descriptor is accepted while `*fd` is -1. */

@@ -27,6 +27,9 @@ static enum err mount_failed(const char *what, const char *path, struct error *e
 /* Create what is missing of `target`. Every user may search the directories. */
 static enum err make_mount_point(char *target, bool is_directory, struct error *error)
 {
+    if (is_directory && mkdir(target, 0755) == 0) {
+        return ERR_OK; /* The lower layers of an image have one parent. */
+    }
     for (char *slash = strchr(target + sizeof STAGE, '/'); slash != NULL;
          slash = strchr(slash + 1, '/')) {
         *slash = '\0';

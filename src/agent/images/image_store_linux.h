@@ -95,6 +95,7 @@ struct image_lease {
     struct image_store *store; /* NULL in a zeroed lease. */
     int fd;
     char dir[FOLDER_PATH_MAX]; /* For temporary files; removed with the lease. */
+    struct unpack_pool pool;   /* For all archives of the pull or import. */
 };
 
 MUST_USE enum err image_lease_init(

@@ -389,7 +389,8 @@ static enum err take_archive(struct import *import, const char *path, const char
     if (fd < 0) {
         return folder_fail(import->error, "open", path);
     }
-    err = unpack_proxy_run(&(struct unpack_job){.fd = fd, .dir = work}, import->error);
+    err = unpack_proxy_run(
+        &(struct unpack_job){.fd = fd, .dir = work, .pool = &import->lease.pool}, import->error);
     if (err == ERR_CORRUPT) {
         *import->error = (struct error){0};
         return error_set(import->error, err, "not a tar archive, or an empty or damaged one");

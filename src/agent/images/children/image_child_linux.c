@@ -6,16 +6,19 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/confinement/child_health.h"
+#include "agent/confinement/zygote_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/runtime/command_linux.h"
 #include "base/auto.h"
 #include "base/beacon.h"
 #include "base/check.h"
 #include "base/try.h"
+#include "base/uninitialized.h"
 #include "base/utf8.h"
 
 enum { STEP_MS = 100, HEARTBEAT_MS = 1000, STAT_SIZE = 128 };
@@ -48,6 +51,52 @@ enum err image_child_start(
     return child_start(options, &child->process, &cause) == ERR_OK
                ? ERR_OK
                : fail_start(child, &cause, error);
+}
+
+static enum err request_fork(
+    const struct image_child *zygote, int channel, int *out_pid, struct error *error)
+{
+    UNINITIALIZED struct child_message reply;
+    struct error cause = {0};
+    uint64_t silent_ms = 0;
+    enum err err;
+    int pid;
+
+    TRY(image_child_send_fd(zygote, ZYGOTE_FORK, channel, error));
+    while ((err = image_child_receive(zygote, &silent_ms, &reply, error)) == ERR_TIMEOUT) {
+    }
+    TRY(err);
+    /* The zygote reads no untrusted input. */
+    CHECK(reply.type == ZYGOTE_FORKED);
+    pid = (int32_t)bytes_get_u32(reply.content);
+    if (pid < 0) {
+        (void)error_set(&cause, ERR_IO, "fork: %s", strerrordesc_np(-pid));
+        return fail_start(zygote, &cause, error);
+    }
+    *out_pid = pid;
+    return ERR_OK;
+}
+
+enum err image_child_fork(
+    struct image_child *child, const struct image_child *zygote, struct error *error)
+{
+    struct error cause = {0};
+    int ends[2], pid = 0;
+    enum err err;
+
+    child->name = zygote->name;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+        (void)folder_fail(&cause, "start", child->name);
+        return fail_start(child, &cause, error);
+    }
+    err = request_fork(zygote, ends[1], &pid, error);
+    folder_close(&ends[1]);
+    if (err != ERR_OK) {
+        folder_close(&ends[0]);
+        return err;
+    }
+    child->process = (struct child){.pid = pid, .channel = ends[0]};
+    return ERR_OK;
 }
 
 /* The process is not reaped, because other threads may still use its ID. */
@@ -121,6 +170,14 @@ enum err image_child_send(
         return error_set(error, err, "a message to %s is too large", child->name);
     }
     return err == ERR_OK ? ERR_OK : image_child_lose(child, error);
+}
+
+enum err image_child_send_fd(
+    const struct image_child *child, uint8_t type, int fd, struct error *error)
+{
+    return child_send(child->process.channel, type, bytes_of_string(""), fd) == ERR_OK
+               ? ERR_OK
+               : image_child_lose(child, error);
 }
 
 enum err image_child_receive(const struct image_child *child, uint64_t *silent_ms,

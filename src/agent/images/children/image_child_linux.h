@@ -31,6 +31,10 @@ struct image_child {
 MUST_USE enum err image_child_start(
     struct image_child *child, const struct child_options *options, struct error *error);
 
+/* Start a child as a fork of `zygote` (zygote_linux.h), whose name it gets. */
+MUST_USE enum err image_child_fork(
+    struct image_child *child, const struct image_child *zygote, struct error *error);
+
 /* Wait until the child is confined. */
 MUST_USE enum err image_child_await_ready(struct image_child *child, struct error *error);
 
@@ -39,6 +43,10 @@ void image_child_stop(struct image_child *child);
 
 MUST_USE enum err image_child_send(
     const struct image_child *child, uint8_t type, struct bytes content, struct error *error);
+
+/* Send an empty message with a copy of `fd`. */
+MUST_USE enum err image_child_send_fd(
+    const struct image_child *child, uint8_t type, int fd, struct error *error);
 
 /* Returns ERR_TIMEOUT, without setting `error`, after a heartbeat or 100 ms without a message.
  * `silent_ms` is 0 when the wait for a message begins. It sums up these calls, so that a pause of

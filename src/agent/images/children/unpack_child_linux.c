@@ -7,13 +7,14 @@
 #include <unistd.h>
 
 #include "agent/c_string.h"
+#include "agent/confinement/zygote_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/images/unpack_linux.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/try.h"
 
-enum { BLOCK_FD = CHILD_FIRST_FD, FILE_FD, ARENA_MAX = 8 << 20 };
+enum { BLOCK_FD = CHILD_FIRST_FD, ARENA_MAX = 8 << 20 };
 
 static uint8_t *map_block(int protection)
 {
@@ -143,6 +144,7 @@ int unpack_child_run(void)
     struct error error = {0};
     bool is_layer = false;
 
+    zygote_serve(UNPACK_CHILD_NAME);
     if (receive_directories(&arena, &directories, &is_layer) != ERR_OK) {
         return 1;
     }
@@ -153,25 +155,27 @@ int unpack_child_run(void)
 
 /* -- The decompressor -------------------------------------------------------------------------- */
 
-/* The next block is decompressed while the agent and the unpacker work on the last. */
-static enum err decompress(uint8_t *block, struct error *error)
+/* NEXT comes as soon as the agent has copied a block, so the next one is decompressed while the
+ * unpacker works. */
+static enum err decompress(int file, uint8_t *block, struct error *error)
 {
-    AUTO(layer_stream_destroy) struct layer_stream *stream = layer_stream_create(FILE_FD);
+    AUTO(layer_stream_destroy) struct layer_stream *stream = layer_stream_create(file);
+    struct bytes bytes = {0};
+    enum err err = layer_stream_read(stream, &bytes, error);
 
-    for (bool is_first = true;; is_first = false) {
-        struct bytes bytes = {0};
-        enum err err = layer_stream_read(stream, &bytes, error);
+    while (err == ERR_OK && bytes.size > 0) {
+        size_t size = 0;
         uint32_t unused;
 
-        if (!is_first) {
-            TRY(receive_number(UNPACK_CHILD_NEXT, &unused));
+        while (err == ERR_OK && bytes.size > 0 && size + bytes.size <= UNPACK_CHILD_BLOCK_SIZE) {
+            memcpy(block + size, bytes.base, bytes.size);
+            size += bytes.size;
+            err = layer_stream_read(stream, &bytes, error);
         }
-        if (err != ERR_OK || bytes.size == 0) {
-            return err;
-        }
-        memcpy(block, bytes.base, bytes.size);
-        TRY(send_number(UNPACK_CHILD_BLOCK, bytes.size));
+        TRY(send_number(UNPACK_CHILD_BLOCK, size));
+        TRY(receive_number(UNPACK_CHILD_NEXT, &unused));
     }
+    return err;
 }
 
 int unpack_child_run_decompressor(void)
@@ -179,10 +183,22 @@ int unpack_child_run_decompressor(void)
     struct unpack_child_directories none = {0};
     const struct confinement confinement = unpack_child_confinement(&none);
     uint8_t *block = map_block(PROT_READ | PROT_WRITE);
-    struct error error = {0};
+    static struct child_message message;
+    int file = -1;
 
     image_child_confine(&confinement);
-    return report(decompress(block, &error), &error);
+    while (child_receive(CHILD_CHANNEL_FD, -1, &message, &file) == ERR_OK) {
+        struct error error = {0};
+        enum err err;
+
+        CHECK(message.type == UNPACK_CHILD_FILE);
+        err = decompress(file, block, &error);
+        folder_close(&file);
+        if (report(err, &error) != 0) {
+            return 1;
+        }
+    }
+    return 0;
 }
 
 struct confinement unpack_child_confinement(struct unpack_child_directories *directories)

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The two child processes that unpack one archive. unpack_proxy_linux.h is the agent's side.
+ * The child processes that unpack archives. unpack_proxy_linux.h is the agent's side.
  *
  *   file ──▶ reckon-inflate ──▶ agent: copies, hashes ──▶ reckon-unpack ──▶ directory
  *
- * Each child shares one block of memory with the agent, as CHILD_FIRST_FD. The decompressor's next
- * descriptor is the file. It sends BLOCK and waits for NEXT, until it sends a result.
+ * Each child shares one block of memory with the agent, as CHILD_FIRST_FD. For each FILE, the
+ * decompressor sends BLOCK and waits for NEXT, until it sends a result.
  *
- * The unpacker gets DIRECTORY..., then START. Until its result, it sends:
+ * Each archive has its own unpacker, a fork of a zygote (zygote_linux.h).
+ * It gets DIRECTORY..., then START. Until its result, it sends:
  *
  *   NEXT    and gets a BLOCK, which is empty at the end
  *   OPAQUE  and gets MARKED
@@ -22,7 +23,8 @@
 
 #define UNPACK_CHILD_NAME "reckon-unpack"
 #define UNPACK_CHILD_DECOMPRESSOR_NAME "reckon-inflate"
-#define UNPACK_CHILD_BLOCK_SIZE LAYER_STREAM_BLOCK_MAX
+/* Each block costs four context switches. */
+#define UNPACK_CHILD_BLOCK_SIZE (4 * (size_t)LAYER_STREAM_BLOCK_MAX)
 
 /* Numbers have 4 bytes. */
 enum unpack_child_message {
@@ -34,6 +36,7 @@ enum unpack_child_message {
     UNPACK_CHILD_OPAQUE, /* The path of a directory below the target, without links. */
     UNPACK_CHILD_MARKED, /* 0 or an errno value. */
     UNPACK_CHILD_LOWER,
+    UNPACK_CHILD_FILE, /* It comes with a read-only descriptor. */
 };
 
 enum { UNPACK_CHILD_NUMBER_SIZE = 4 };

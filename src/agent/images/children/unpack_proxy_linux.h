@@ -5,13 +5,13 @@
  * Thread   any; these functions block.
  * Limit    those of unpack_linux.h.
  * Promise  the unpacker reads only bytes that the agent has hashed. An archive with another digest
- *          is therefore refused, even if it has taken over both children. They have exited when
- *          these functions return.
+ *          is therefore refused, even if it has taken over both children. The unpacker has exited
+ *          when these functions return.
  */
 #ifndef AGENT_IMAGES_CHILDREN_UNPACK_PROXY_LINUX_H
 #define AGENT_IMAGES_CHILDREN_UNPACK_PROXY_LINUX_H
 
-#include "agent/images/children/image_child_linux.h"
+#include "agent/images/children/unpack_pool_linux.h"
 
 /* Called when about `bytes` more of the disk are used, and with 0 while nothing is written. An
  * error stops the unpacking. */
@@ -28,18 +28,13 @@ struct unpack_job {
     const char *const *lower; /* The directories of the layers below it, the lowest first. */
     size_t lower_count;
     const struct unpack_progress *progress; /* May be NULL. */
+    struct unpack_pool *pool;               /* NULL: the job starts and stops one of its own. */
     bool uses_lower;                        /* Set if the result depends on the lower layers. */
 };
 
 /* Fails like unpack_archive() and image_child_linux.h, or with ERR_CORRUPT if the digest differs.
  * After a failure the directory may contain anything. */
 MUST_USE enum err unpack_proxy_run(struct unpack_job *job, struct error *error);
-
-/* A child, and the UNPACK_CHILD_BLOCK_SIZE bytes that it shares with the agent. */
-struct unpack_peer {
-    struct image_child child;
-    uint8_t *block;
-};
 
 /* The part of unpack_proxy_run() that serves the children once they are confined. */
 MUST_USE enum err unpack_proxy_relay(struct unpack_job *job, const struct unpack_peer *decompressor,

@@ -141,7 +141,8 @@ enum err image_store_add_layer(struct image_lease *lease, int fd, const char *co
         .dir = work,
         .diff_id = diff_ids[place],
         .lower_count = place,
-        .progress = progress};
+        .progress = progress,
+        .pool = &lease->pool};
     enum err err;
 
     TRY(folder_path(work, error, "%s/XXXXXX", lease->dir));

@@ -16,6 +16,7 @@ enum err image_lease_init(struct image_lease *lease, struct image_store *store, 
 {
     AUTO(folder_close) int lock = -1;
 
+    lease->pool = (struct unpack_pool){0};
     TRY(image_store_enter(store, &lock, error));
     TRY(folder_path(lease->dir, error, "%s/work/XXXXXX", image_store_dir(store)));
     if (mkdtemp(lease->dir) == NULL) {
@@ -31,6 +32,7 @@ enum err image_lease_init(struct image_lease *lease, struct image_store *store, 
 void image_lease_deinit(struct image_lease *lease)
 {
     if (lease->store != NULL) {
+        unpack_pool_stop(&lease->pool);
         (void)!folder_remove(lease->dir, NULL); /* Pruning tries again, and reports a failure. */
         folder_close(&lease->fd);
         lease->store = NULL;

@@ -6,9 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/confinement/zygote_linux.h"
 #include "agent/images/children/unpack_child_linux.h"
 #include "agent/images/content/digest_linux.h"
 #include "agent/images/folder_linux.h"
@@ -198,7 +200,7 @@ static enum err inspect_children(void *data, uint64_t bytes, struct error *out_e
         }
     }
     /* The mode of this link shows how the archive is open. */
-    (void)snprintf(path, sizeof path, "/proc/%d/fd/%d", pids[0], CHILD_FIRST_FD + 1);
+    (void)snprintf(path, sizeof path, "/proc/%d/fd/%d", pids[0], CHILD_FIRST_FD);
     assert_int_equal(lstat(path, &status), 0);
     assert_int_equal(status.st_mode & S_IWUSR, 0);
     return error_set(out_error, ERR_CANCELED, "inspected");
@@ -251,6 +253,74 @@ TEST_WITH(a_killed_child_fails_the_job, enter_directory, leave_directory)
     name = UNPACK_CHILD_DECOMPRESSOR_NAME;
     assert_int_equal(unpack("archive", O_RDONLY, &progress), ERR_IO);
     assert_string_equal(error.text, "the process reckon-inflate ended unexpectedly (signal 9)");
+}
+
+struct seen_children {
+    int decompressor, unpacker;
+};
+
+static enum err note_children(void *data, uint64_t bytes, struct error *out_error)
+{
+    (void)bytes, (void)out_error;
+    *(struct seen_children *)data = (struct seen_children){
+        find_child(UNPACK_CHILD_DECOMPRESSOR_NAME), find_child(UNPACK_CHILD_NAME)};
+    return ERR_OK;
+}
+
+static enum err unpack_in(struct unpack_pool *pool, const struct unpack_progress *progress)
+{
+    AUTO(folder_close) int fd = open("archive", O_RDONLY | O_CLOEXEC);
+
+    error = (struct error){0};
+    return unpack_proxy_run(
+        &(struct unpack_job){.fd = fd, .dir = "layer", .progress = progress, .pool = pool}, &error);
+}
+
+TEST_WITH(archives_share_the_decompressor_but_no_unpacker, enter_directory, leave_directory)
+{
+    struct seen_children first = {0}, second = {0};
+    struct unpack_pool pool = {0};
+
+    assert_int_equal(unpack_in(&pool, &(struct unpack_progress){note_children, &first}), ERR_OK);
+    assert_int_equal(find_child(UNPACK_CHILD_NAME), 0);
+    assert_int_equal(unpack_in(&pool, &(struct unpack_progress){note_children, &second}), ERR_OK);
+    assert_true(first.decompressor > 0 && first.unpacker > 0 && second.unpacker > 0);
+    assert_int_equal(first.decompressor, second.decompressor);
+    assert_int_not_equal(first.unpacker, second.unpacker);
+    unpack_pool_stop(&pool);
+    assert_int_equal(find_child("reckon-"), 0);
+}
+
+TEST_WITH(the_children_of_a_later_archive_are_confined, enter_directory, leave_directory)
+{
+    struct unpack_pool pool = {0};
+
+    confined_process_require_root();
+    assert_int_equal(unpack_in(&pool, NULL), ERR_OK);
+    assert_int_equal(
+        unpack_in(&pool, &(struct unpack_progress){inspect_children, NULL}), ERR_CANCELED);
+    assert_int_equal(find_child("reckon-"), 0);
+}
+
+TEST_WITH(a_process_that_dies_between_archives_fails_one_job, enter_directory, leave_directory)
+{
+    static const char *const names[] = {UNPACK_CHILD_DECOMPRESSOR_NAME, ZYGOTE_NAME};
+    struct unpack_pool pool = {0};
+
+    for (size_t i = 0; i < 2; i++) {
+        int pid;
+
+        assert_int_equal(unpack_in(&pool, NULL), ERR_OK);
+        pid = find_child(names[i]);
+        assert_true(pid > 0);
+        assert_int_equal(kill(pid, SIGKILL), 0);
+        assert_int_equal(waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOWAIT), 0);
+        assert_int_equal(unpack_in(&pool, NULL), ERR_IO);
+        assert_non_null(strstr(error.text, "ended unexpectedly (signal 9)"));
+        assert_int_equal(find_child("reckon-"), 0);
+    }
+    assert_int_equal(unpack_in(&pool, NULL), ERR_OK);
+    unpack_pool_stop(&pool);
 }
 
 TEST_WITH(a_directory_is_not_passed_to_a_child, enter_directory, leave_directory)
