@@ -52,11 +52,16 @@ enum { SALT_SIZE = 16, FIRST_BLOCK_SIZE = 2048 };
 struct exchange *exchange_create(
     struct exchange_shared *shared, const struct exchange_sink *sink, void *data)
 {
-    struct exchange *exchange = calloc(1, sizeof *exchange);
+    /* The room for headers is a third of the struct, and most of it is never touched. */
+    const size_t unused = offsetof(struct exchange, head.headers);
+    const size_t rest = unused + sizeof(struct http_header[HTTP_HEADERS_MAX]);
+    struct exchange *exchange = malloc(sizeof *exchange);
 
     if (exchange == NULL) {
         return NULL;
     }
+    memset(exchange, 0, unused);
+    memset((char *)exchange + rest, 0, sizeof *exchange - rest);
     exchange->shared = shared;
     exchange->sink = sink;
     exchange->sink_data = data;

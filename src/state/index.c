@@ -259,23 +259,23 @@ static void add_metadata(struct places *places, const struct object *object)
 }
 
 /* A pod without a node waits for one, from any scheduler, unless it has ended or is held back. */
-static void find_places_of_pod(
-    const struct pod_glance *pod, struct bytes namespace, struct places *out_places)
+/* With `skips_metadata`, the places that follow from labels and owners are left out. */
+static void find_places_of_pod(const struct pod_glance *pod, struct bytes namespace,
+    bool skips_metadata, struct places *out_places)
 {
-    bool is_managed;
-
     out_places->count = 0;
     if (pod == NULL) {
         return;
     }
-    is_managed = add_owners(out_places, pod->owners, namespace);
+    if (!skips_metadata) {
+        if (!add_owners(out_places, pod->owners, namespace)) {
+            add_place(out_places, INDEX_BY_NOBODY, namespace);
+        }
+        add_labels(out_places, pod->labels, namespace);
+    }
     add_place(out_places, INDEX_BY_NODE, pod->node);
-    add_labels(out_places, pod->labels, namespace);
     if (pod->node.size == 0 && !pod->is_finished && !pod->has_gates && !pod->is_ending) {
         add_waiting(out_places, pod->priority);
-    }
-    if (!is_managed) {
-        add_place(out_places, INDEX_BY_NOBODY, namespace);
     }
     if (has_finalizers(pod->pod)) {
         add_mark(out_places, pod->pod, VIEW_DELETION_FINALIZERS);
@@ -361,6 +361,7 @@ static void change_pod(
 {
     struct pod_glance glances[2], *old = NULL, *new = NULL;
     UNINITIALIZED struct places from, to;
+    bool has_same_metadata;
 
     if (before != NULL) {
         old = &glances[0];
@@ -370,16 +371,18 @@ static void change_pod(
         new = &glances[1];
         object_peek_prepare(after); /* Controllers and watches ask for its fields too. */
         pod_glance_read(after, new);
+        object_note_indexed(after); /* As every pod is. */
     }
     if (old != NULL && new != NULL && pod_glance_is_same(old, new) &&
         has_finalizers(before) == has_finalizers(after)) {
-        object_note_indexed(after); /* As every pod is. */
         return;
     }
     occupancy_change(&index->map, namespace, old, new);
     value_index_change(&index->map, before, after);
-    find_places_of_pod(old, namespace, &from);
-    find_places_of_pod(new, namespace, &to);
+    has_same_metadata = old != NULL && new != NULL &&bytes_are_equal(old->labels, new->labels) &&
+                        bytes_are_equal(old->owners, new->owners);
+    find_places_of_pod(old, namespace, has_same_metadata, &from);
+    find_places_of_pod(new, namespace, has_same_metadata, &to);
     move(index, before, &from, after, &to);
 }
 

@@ -51,6 +51,7 @@ static enum err append_untyped(struct object *object, const struct schema_kind *
         return encode(object, kind, filter, out);
     }
     buffer_init(&made, TEXT_MAX);
+    (void)buffer_reserve(&made, object_body(object).size * 3 / 2); /* JSON is longer. */
     err = encode(object, kind, filter, &made);
     if (err != ERR_OK) {
         return err;
