@@ -117,6 +117,9 @@ void consensus_commit_members(struct consensus *consensus, uint64_t index, struc
 /* Transfer leadership to server `id`, or to any voter if it is 0. ERR_NOT_FOUND, ERR_NOT_LEADER. */
 MUST_USE enum err consensus_transfer(struct consensus *consensus, uint64_t id);
 
+/* On the leader: become a follower, as after losing contact with the majority. */
+void consensus_step_down(struct consensus *consensus);
+
 /* -- Snapshots --------------------------------------------------------------------------------- */
 
 /* Report that a local snapshot was stored, so that libraft can forget entries well before it.

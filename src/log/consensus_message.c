@@ -105,6 +105,22 @@ void consensus_note_contact(struct consensus *consensus, uint64_t id)
     }
 }
 
+/* libraft has no such event. Its check of the quorum finds that no follower has answered. */
+void consensus_step_down(struct consensus *consensus)
+{
+    struct raft *raft = &consensus->raft;
+    const uint64_t now = consensus_now(consensus);
+
+    if (raft->state != RAFT_LEADER || consensus->is_stepping || now <= raft->election_timeout) {
+        return;
+    }
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
+        ((struct progress *)(void *)raft->leader_state.progress)[i].last_recv = 0;
+    }
+    raft->election_timer_start = now - raft->election_timeout;
+    (void)consensus_step(consensus, &(struct input){.event = {.type = RAFT_TIMEOUT}});
+}
+
 /* libraft trusts a follower's acknowledgements until the next election. One that keeps rejecting
  * entries that it had acknowledged has lost them, so forget its progress, as a new leader would.
  * Returns whether that happened. */

@@ -182,6 +182,7 @@ struct replica {
     enum member_health health;
     uint32_t election_ms;     /* The option, or the derived timeout. */
     uint64_t hung_warning_ms; /* No further warning before this time. */
+    uint64_t handover_term;   /* The term of an attempt whose outcome is open; or 0. */
     uint64_t handover_ms;     /* No further attempt to hand over leadership before this time. */
 
     /* replica_send.c; the parts of a remote belong to who sends them */

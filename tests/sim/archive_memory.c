@@ -469,6 +469,9 @@ static enum err archive_get_floor(struct archive *archive, struct archive_floor 
     *out_floor = archive->floor;
     out_floor->has_chain =
         archive->floor.index == index_first(archive) || index_first(archive) == 1;
+    if (!out_floor->has_chain) {
+        out_floor->chain = (struct chain){0}; /* It belongs to an earlier floor. */
+    }
     out_floor->index = index_first(archive);
     out_floor->revision =
         archive->count > 0 ? archive->items[0].revision : archive->mark.revision_next;

@@ -140,6 +140,13 @@ static bool may_succeed(const struct replica *replica, const struct remote *remo
                remote->health.report.delays_ms[HEALTH_DISK] <= HEALTH_NORMAL_MS);
 }
 
+/* One pause does not make a server degraded, but may be the first of many. */
+static bool has_stalled(const struct remote *remote)
+{
+    return remote->health.has_report &&
+           remote->health.report.delays_ms[HEALTH_STALL] > HEALTH_NORMAL_MS;
+}
+
 uint64_t replica_health_successor(const struct replica *replica)
 {
     uint64_t best_id = 0;
@@ -148,7 +155,7 @@ uint64_t replica_health_successor(const struct replica *replica)
     for (struct list *at = replica->remotes.next; at != &replica->remotes; at = at->next) {
         const struct remote *remote = LIST_ITEM(at, struct remote, link);
         uint64_t match = consensus_match_index(replica->consensus, remote->id);
-        uint64_t rank = is_degraded(remote) ? 1 : 1 + match;
+        uint64_t rank = is_degraded(remote) ? 1 : has_stalled(remote) ? 2 : 2 + match;
 
         if (rank > best_rank && match > 0 && is_responsive_voter(replica, remote) &&
             !remote->is_disk_full && may_succeed(replica, remote, match)) {
@@ -157,6 +164,37 @@ uint64_t replica_health_successor(const struct replica *replica)
         }
     }
     return best_id;
+}
+
+/* Whether the other voters can elect a leader without this server. Their reports may be late. */
+static bool can_do_without_self(const struct replica *replica)
+{
+    uint32_t count = 0;
+
+    for (struct list *at = replica->remotes.next; at != &replica->remotes; at = at->next) {
+        const struct remote *remote = LIST_ITEM(at, struct remote, link);
+
+        count +=
+            !remote->is_removed && replica_is_voter(replica, remote->id) &&
+            peers_silence_ms(replica->peers, remote->id) < UINT64_C(4) * replica->election_ms &&
+            !remote->health.report.is_degraded && !remote->is_disk_full;
+    }
+    return 2 * count > members_voters(consensus_members(replica->consensus));
+}
+
+/* A handover must cross the same bad network, and writes wait during each attempt. An election
+ * among the others needs no message from this server. */
+static void step_down_if_handover_failed(struct replica *replica)
+{
+    if (replica->handover_term != replica->term || consensus_is_transferring(replica->consensus)) {
+        return;
+    }
+    replica->handover_term = 0;
+    if (replica->monitor.buckets[HEALTH_JITTER].is_degraded && can_do_without_self(replica)) {
+        trace(TRACE_WARNING, "log", "server %" PRIu64 ": the handover has failed: stepping down",
+            replica->options.id);
+        consensus_step_down(replica->consensus);
+    }
 }
 
 /* This needs no disk: the entries are in memory, and the others elect the successor. */
@@ -181,6 +219,7 @@ static void hand_over(struct replica *replica, uint64_t now_ms)
     replica->handover_ms = now_ms + MAX(HANDOVER_PAUSE_MS, 2 * replica->election_ms);
     replica_propose_flush(replica);
     if (consensus_transfer(replica->consensus, successor) == ERR_OK) {
+        replica->handover_term = replica->term;
         trace(TRACE_WARNING, "log", "server %" PRIu64 ": %s: handing leadership to server %" PRIu64,
             replica->options.id, cause, successor);
     }
@@ -286,6 +325,9 @@ void replica_health_tick(struct replica *replica, uint64_t now_ms)
     if (input.voters_count > 0 && !replica->receive.is_active &&
         health_monitor_wants_probe(&replica->monitor)) {
         store_probe(replica->store);
+    }
+    if (replica->role == REPLICA_LEADER) {
+        step_down_if_handover_failed(replica);
     }
     if (replica->role == REPLICA_LEADER) {
         hand_over(replica, now_ms);

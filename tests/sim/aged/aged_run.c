@@ -272,7 +272,14 @@ static void await_scrub(int place)
 
 static void damage_snapshot(int place)
 {
-    assert_int_equal(aged_with_log(&aged, place, damage_base, NULL), ERR_OK);
+    enum err err = aged_with_log(&aged, place, damage_base, NULL);
+
+    if (err == ERR_NOT_FOUND) { /* A new server that has fetched the whole log needs none. */
+        take_snapshot(place);
+        aged_run(&aged, 2);
+        err = aged_with_log(&aged, place, damage_base, NULL);
+    }
+    assert_int_equal(err, ERR_OK);
     await_scrub(place);
 }
 
