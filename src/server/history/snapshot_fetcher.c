@@ -30,6 +30,7 @@ struct snapshot_fetcher {
     uint32_t part;   /* The requested part; 0 is the header. */
     uint64_t purges; /* past_host_purges() when the download began. */
     struct snapshot_writer_draft draft;
+    bool has_oldest;  /* This server's oldest snapshot was intact at the last check. */
     bool is_complete; /* `draft` is fully downloaded. */
     bool is_busy;     /* A check or a download is running. */
     bool is_closed;
@@ -147,8 +148,10 @@ static enum err check_history(struct past_job *job, const struct past_log *log)
         return ERR_OK;
     }
     err = snapshot_store_first(log, &first);
+    fetcher->has_oldest = err == ERR_OK;
     while (err == ERR_OK &&
            scrubber_check_snapshot(log->ops, log->archive, first.index) == ERR_CORRUPT) {
+        fetcher->has_oldest = false;
         err = snapshot_store_next(log, first.index + 1, &first);
     }
     /* Without a historical snapshot, replay depends on the Raft snapshot, which will be replaced.
@@ -170,6 +173,13 @@ static void on_checked(struct past_job *job, enum err result)
     }
 }
 
+/* Purges are applied only to the oldest snapshot, so it must stay the oldest until they are. */
+static bool must_wait(const struct snapshot_fetcher *fetcher)
+{
+    return fetcher->has_oldest &&
+           !snapshot_writer_host_is_redacted(fetcher->options.snapshot_writer);
+}
+
 /* If the snapshot writer is busy, it gets the snapshot later. */
 static void hand_over(struct snapshot_fetcher *fetcher)
 {
@@ -178,7 +188,8 @@ static void hand_over(struct snapshot_fetcher *fetcher)
     /* Discard a snapshot that was downloaded during a purge: it may contain the purged data. */
     if (fetcher->purges != past_host_purges(fetcher->options.past_read)) {
         fetcher->is_complete = false;
-    } else if (snapshot_writer_host_take(fetcher->options.snapshot_writer, &fetcher->draft)) {
+    } else if (!must_wait(fetcher) &&
+               snapshot_writer_host_take(fetcher->options.snapshot_writer, &fetcher->draft)) {
         fetcher->is_complete = false;
         trace(TRACE_INFO, "history",
             "received the snapshot at entry %" PRIu64 " from another server", index);

@@ -211,6 +211,7 @@ static void on_timer(void *data)
         /* A purge may have deleted snapshots, so reset all progress and scan them again. */
         host->redacted = host->filled = host->filling = host->revision = host->attempted = 0;
         host->is_redacted = host->is_filled = host->is_invalidated = false;
+        host->rest = 0;
     }
     is_due = revision - host->attempted >= SNAPSHOT_WRITER_CHANGES ||
              stat.write_bytes - host->written >= SNAPSHOT_WRITER_BYTES;

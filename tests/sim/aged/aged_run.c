@@ -391,9 +391,37 @@ static void history_survives_maintenance(void **cmocka_state)
     aged_close(&aged);
 }
 
+/* Server 0 fails to read the log for redactions, and would try again only after a minute. Its
+ * oldest snapshot is the latest of the three, so it also fetches an older one. */
+static void a_purge_reaches_the_oldest_snapshot_after_a_failure(void **cmocka_state)
+{
+    uint64_t index;
+    unsigned old;
+
+    (void)cmocka_state;
+    aged_open(&aged, 1, is_verbose);
+    aged_run(&aged, 5);
+    aged_write(&aged, 1024);
+    expire(0);
+    old = find_old_write();
+    index = write_group();
+    aged_purge(&aged, old);
+    aged_run(&aged, 5);
+    assert_int_equal(aged_with_log(&aged, 0, damage_entry, &index), ERR_OK);
+    snapshot_writer_host_invalidate(server_at(0)->record.snapshot_writer);
+    await_scrub(0);
+    expire(1);
+    aged_purge(&aged, find_old_write());
+    aged_run(&aged, 5);
+    assert_true(snapshot_writer_host_is_redacted(server_at(0)->record.snapshot_writer));
+    aged_check(&aged);
+    aged_close(&aged);
+}
+
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(history_survives_maintenance)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(history_survives_maintenance),
+        cmocka_unit_test(a_purge_reaches_the_oldest_snapshot_after_a_failure)};
 
     seed = dice_start("aged", argc > 1 ? strtoul(argv[1], NULL, 10) : seed).state;
     steps_count = argc > 2 ? strtoul(argv[2], NULL, 10) : KINDS;
