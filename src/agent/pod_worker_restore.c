@@ -6,6 +6,7 @@
 
 #include "agent/restore/pod_results.h"
 #include "base/trace.h"
+#include "base/uninitialized.h"
 #include "schema/field/field.h"
 
 static struct pod_results records_of(const struct pod_worker *worker)
@@ -65,7 +66,7 @@ bool pod_worker_load_result(struct pod_worker *worker)
 
 bool pod_worker_is_ahead(const struct pod_worker *worker, const struct doc *pod)
 {
-    struct pod_spec spec;
+    UNINITIALIZED struct pod_spec spec;
 
     return worker->shared.incarnation != NULL && *worker->shared.incarnation != 0 &&
            pod_spec_read(pod, &spec) == ERR_OK &&

@@ -13,6 +13,7 @@
 
 #include "agent/host/openat2_linux.h"
 #include "base/auto.h"
+#include "base/uninitialized.h"
 
 enum { CHUNK = 64 << 10 };
 
@@ -75,7 +76,7 @@ static enum err read_all(int fd, const char *path, struct buffer *out, struct er
     for (;;) {
         size_t room = out->size_max - out->size;
         size_t wanted = room < CHUNK ? room + 1 : CHUNK;
-        char chunk[CHUNK];
+        UNINITIALIZED char chunk[CHUNK];
         ssize_t size = read(fd, chunk, wanted);
         enum err err;
 

@@ -18,6 +18,7 @@
 #include "agent/network/ruleset.h"
 #include "agent/network/service_rules.h"
 #include "base/list.h"
+#include "base/uninitialized.h"
 
 enum { LINKS, RULES, STOP, FILES };
 enum { MESSAGES_MAX = 32 << 10, QUEUE_SIZE = 4 << 20, READS_MAX = 4096 };
@@ -85,7 +86,7 @@ static void read_rule_message(struct host_watch *watch, const struct nlmsghdr *h
 
 static void read_messages(struct host_watch *watch, int which)
 {
-    _Alignas(struct nlmsghdr) uint8_t messages[MESSAGES_MAX];
+    UNINITIALIZED _Alignas(struct nlmsghdr) uint8_t messages[MESSAGES_MAX];
 
     for (int i = 0; i < READS_MAX; i++) {
         int size = (int)recv(watch->files[which].fd, messages, sizeof messages, 0);

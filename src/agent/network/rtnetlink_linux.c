@@ -15,6 +15,7 @@
 #include "agent/network/nfnetlink_linux.h"
 #include "base/buffer.h"
 #include "base/check.h"
+#include "base/uninitialized.h"
 
 _Static_assert(RTNETLINK_NAME_MAX == IFNAMSIZ - 1, "a name is a name");
 
@@ -78,7 +79,7 @@ static enum err translate(int code)
 static enum err ask_each(
     struct rtnetlink_ask *ask, struct rtnetlink *rtnetlink, mnl_cb_t on_message, void *data)
 {
-    uint8_t answer[ANSWER_MAX];
+    UNINITIALIZED uint8_t answer[ANSWER_MAX];
     unsigned port = mnl_socket_get_portid(rtnetlink->socket);
     int code = MNL_CB_OK;
 
@@ -136,7 +137,7 @@ static enum err keep_messages(struct dump *dump, const void *answer, int size)
 
 static enum err read_dump(struct rtnetlink_ask *ask, struct rtnetlink *rtnetlink, struct dump *dump)
 {
-    uint8_t answer[ANSWER_MAX];
+    UNINITIALIZED uint8_t answer[ANSWER_MAX];
     enum err err = ERR_OK;
 
     buffer_clear(&dump->messages);
