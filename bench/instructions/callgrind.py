@@ -8,6 +8,9 @@ import re
 import shlex
 import subprocess
 
+OPTIONS = ("--quiet", "--tool=callgrind", "--fair-sched=yes", "--compress-strings=no",
+           "--compress-pos=no")
+
 
 @dataclasses.dataclass
 class Counts:
@@ -43,10 +46,9 @@ class Callgrind:
         self.folder = folder
         self.launcher = folder / "launcher"
         self.prefix = "--vgdb-prefix=%s/vgdb" % folder
-        self.launcher.write_text('#!/bin/sh\nexec %s "$@"\n' % shlex.join([
-            "valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes", self.prefix,
-            "--compress-strings=no", "--compress-pos=no",
-            "--callgrind-out-file=%s/profile" % folder, str(program.resolve())]))
+        self.words = ["valgrind", *OPTIONS, self.prefix, "--callgrind-out-file=%s/profile" % folder]
+        self.launcher.write_text(
+            '#!/bin/sh\nexec %s "$@"\n' % shlex.join([*self.words, str(program.resolve())]))
         self.launcher.chmod(0o755)
 
     def command(self, pid: int, *words: str) -> None:

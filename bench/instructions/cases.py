@@ -3,8 +3,11 @@
 
 import dataclasses
 import json
+import pathlib
+import re
 from typing import Any, Callable
 
+from bench.instructions.callgrind import Callgrind, Counts
 from bench.kubernetes import objects
 from bench.support.servers import Server
 from tests.programs.harness import expect
@@ -28,6 +31,22 @@ class Case:
     warm_up: int = 10
     rounds: int = 40
     units: int = 1  # Pods or events per operation. The row shows the instructions for one.
+
+
+Row = tuple[Case, Counts]
+
+
+def profile_of(case: Case, profiles: pathlib.Path) -> pathlib.Path:
+    return profiles / re.sub(r"\W+", "-", case.name)
+
+
+def count(callgrind: Callgrind, pid: int, case: Case, profiles: pathlib.Path) -> Row:
+    for number in range(case.warm_up):
+        case.operation(number)
+    callgrind.reset(pid)
+    for number in range(case.warm_up, case.warm_up + case.rounds):
+        case.operation(number)
+    return case, callgrind.dump(pid, profile_of(case, profiles))
 
 
 def read(name: str, operation: Operation) -> Case:

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Counts the instructions that a server executes for one operation, and compares with a baseline.
+"""Counts the instructions that reckon executes for one operation, and compares with a baseline.
 
-The count covers what an operation causes in the API threads, the core thread, the controllers and
-history queries, with shared libraries. It leaves out the kernel, timers and disk threads, so it
+The count covers what an operation causes in a server or on a node, with shared libraries
+(README.md has the details). It leaves out the kernel, timers and a server's disk threads, so it
 hardly depends on the machine's load, and CI runs this as a test. It fails if an operation exceeds
 baseline.json.
 """
 
 import argparse
+import functools
 import json
 import os
 import pathlib
@@ -18,9 +19,9 @@ import tempfile
 import time
 from typing import Callable, Iterator
 
-from bench.instructions import cluster_cases, operator_objects
+from bench.instructions import cluster_cases, node_cases, operator_objects
 from bench.instructions.callgrind import Callgrind, Counts
-from bench.instructions.cases import JSON, Case, Operation, read, send
+from bench.instructions.cases import JSON, Case, Operation, Row, count, read, send
 from bench.kubernetes import objects
 from bench.support.servers import Server, reckon_server
 from tests.programs import harness
@@ -43,7 +44,8 @@ def update(server: Server, collection: str, value: objects.Json, subresource: st
     """Each operation sends back the last reply for a copy of `value`, with `change` of a new time.
 
     An update costs more if it moves the time in managedFields, which counts seconds. Each copy was
-    last written in an earlier second, as in a real cluster, so that the load has no effect.
+    last written in an earlier second, as in a real cluster, so that the load has no effect. That
+    write was in a later second than the creation, so the managers already have their final order.
     """
     def put(latest: objects.Json, now: str) -> objects.Json:
         path = "%s/%s%s" % (collection, latest["metadata"]["name"], subresource)
@@ -60,8 +62,9 @@ def update(server: Server, collection: str, value: objects.Json, subresource: st
     def operation(number: int) -> None:
         put(copies[number], "2026-01-01T00:00:02.000000Z")
 
-    copies = [put(create(number), "2026-01-01T00:00:01.000000Z")
-              for number in range(Case.warm_up + Case.rounds)]
+    copies = [create(number) for number in range(Case.warm_up + Case.rounds)]
+    time.sleep(1)
+    copies = [put(one, "2026-01-01T00:00:01.000000Z") for one in copies]
     time.sleep(1)
     return operation
 
@@ -111,27 +114,28 @@ def request_cases(server: Server) -> Iterator[Case]:
     yield Case("Pod delete", send(server, "DELETE", pods + "/p" + objects.ROUND))
 
 
-# Each group gets a new server, with these flags.
-GROUPS: dict[str, tuple[Callable[[Server], Iterator[Case]], tuple[str, ...]]] = {
-    "requests": (request_cases, ()), "cluster": (cluster_cases.cases, cluster_cases.FLAGS)}
+def server_rows(cases: Callable[[Server], Iterator[Case]], flags: tuple[str, ...],
+                reckon: pathlib.Path, folder: pathlib.Path,
+                profiles: pathlib.Path) -> Iterator[Row]:
+    callgrind = Callgrind(reckon, folder)
+    with reckon_server(str(callgrind.launcher), *flags) as server:
+        server.retry("GET", SPACE + "/serviceaccounts/default")
+        for case in cases(server):
+            yield count(callgrind, server.group.processes[1].pid, case, profiles)
 
 
-def measure(options: argparse.Namespace, group: str) -> Iterator[tuple[Case, Counts]]:
-    cases, flags = GROUPS[group]
+# Each takes the binary, a temporary directory and the directory for profiles.
+GROUPS: dict[str, Callable[[pathlib.Path, pathlib.Path, pathlib.Path], Iterator[Row]]] = {
+    "requests": functools.partial(server_rows, request_cases, ()),
+    "cluster": functools.partial(server_rows, cluster_cases.cases, cluster_cases.FLAGS),
+    "node": node_cases.rows}
+
+
+def measure(options: argparse.Namespace, group: str) -> Iterator[Row]:
     with tempfile.TemporaryDirectory(prefix="reckon-bench-") as folder:
-        callgrind = Callgrind(options.reckon, pathlib.Path(folder))
         profiles = options.profiles or pathlib.Path(folder, "profiles")
         profiles.mkdir(parents=True, exist_ok=True)
-        with reckon_server(str(callgrind.launcher), *flags) as server:
-            pid = server.group.processes[1].pid
-            server.retry("GET", SPACE + "/serviceaccounts/default")
-            for case in cases(server):
-                for number in range(case.warm_up):
-                    case.operation(number)
-                callgrind.reset(pid)
-                for number in range(case.warm_up, case.warm_up + case.rounds):
-                    case.operation(number)
-                yield case, callgrind.dump(pid, profiles / re.sub(r"\W+", "-", case.name))
+        yield from GROUPS[group](options.reckon, pathlib.Path(folder), profiles)
 
 
 def per_unit(case: Case, counts: Counts) -> int:
@@ -176,14 +180,14 @@ def main() -> None:
     with open(options.out, "w", encoding="utf-8") as out:
         groups = [options.only] if options.only else GROUPS
         for case, counts in (one for group in groups for one in measure(options, group)):
-            count = found[case.name] = per_unit(case, counts)
+            total = found[case.name] = per_unit(case, counts)
             before = baseline["instructions"].get(case.name)
-            print(row % (case.name, format(count, ","), format(before, ",") if before else "",
-                         "%+.1f%%" % (100 * (count / before - 1)) if before else ""), flush=True)
+            print(row % (case.name, format(total, ","), format(before, ",") if before else "",
+                         "%+.1f%%" % (100 * (total / before - 1)) if before else ""), flush=True)
             print(json.dumps({"bench": "instructions", "case": case.name, "metric": "instructions",
-                              "value": count, "unit": "1", "peer": "baseline",
-                              "ratio": count / before if before else None}), file=out)
-            if before is None or count > before * (1 + tolerance):
+                              "value": total, "unit": "1", "peer": "baseline",
+                              "ratio": total / before if before else None}), file=out)
+            if before is None or total > before * (1 + tolerance):
                 slower.append((case, counts))
     if options.write:
         if options.only:

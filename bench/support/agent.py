@@ -43,12 +43,13 @@ def reckon_agent(server: Server, wrapper: Sequence[Any] = ()) -> Iterator[Proces
     """
     group = server.group
     data = group.folder + "/agent"
-    command = [shutil.copy(group.reckon, group.folder), "agent", "--data", data, "--name", NODE,
-               "--address", ADDRESS, "--cgroup-parent", os.path.basename(group.folder)]
+    command = [shutil.copy(group.reckon, group.folder), "agent", "--data", data,
+               "--cgroup-parent", os.path.basename(group.folder)]
     token = group.run(1, "token", "create").stdout.strip()
     with open(data + ".log", "ab") as log:
-        process = subprocess.Popen([*wrapper, *command, "--join", token], stdout=subprocess.PIPE,
-                                   stderr=log, text=True)
+        process = subprocess.Popen(
+            [*wrapper, *command, "--name", NODE, "--address", ADDRESS, "--join", token],
+            stdout=subprocess.PIPE, stderr=log, text=True)
     try:
         expect(any("serves at" in line for line in process.stdout or []), "the agent starts")
         subprocess.run([group.reckon, "image", "import", workload.write_image(group.folder),
