@@ -254,7 +254,7 @@ static double ready_rate(struct bench *bench, const struct traffic_options *opti
     double rate;
 
     memcpy(api, bench->server->api, sizeof api);
-    ready_answer_create(&answer, bench->server->dir, traffic_last_body(bench->server));
+    ready_answer_create(&answer, bench->server->dir, traffic_last_body(bench->server), false);
     memcpy(bench->server->api, answer.address, sizeof answer.address);
     rate = list_rate(bench, options);
     memcpy(bench->server->api, api, sizeof api);

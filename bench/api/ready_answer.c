@@ -12,10 +12,11 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "support/limits.h"
 
-enum { PIECE = 64 << 10, REQUEST_MAX = 4096 };
+enum { PIECE = 64 << 10, REQUEST_MAX = 4096, RECORD_SIZE = 1024, RECORDS = 1024 };
 
-/* Read up to the end of a request's head; false at the end of the connection. */
+/* Returns false at the end of the connection. A body must be in the TLS record of its head. */
 static bool read_request(SSL *tls)
 {
     char head[REQUEST_MAX + 1];
@@ -38,26 +39,37 @@ static bool read_request(SSL *tls)
 
 static bool send_answer(SSL *tls, struct bytes body)
 {
-    static uint8_t piece[PIECE];
-    char head[128];
-    int size = snprintf(head, sizeof head,
+    static char piece[PIECE];
+    size_t used = (size_t)snprintf(piece, sizeof piece,
         "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
         body.size);
 
-    if (SSL_write(tls, head, size) != size) {
-        return false;
-    }
-    for (size_t at = 0; at < body.size; at += (size_t)size) {
-        size = (int)(body.size - at < PIECE ? body.size - at : PIECE);
-        memcpy(piece, body.base + at, (size_t)size);
-        if (SSL_write(tls, piece, size) != size) {
+    for (size_t at = 0; used > 0 || at < body.size; used = 0) {
+        const size_t size = body.size - at < PIECE - used ? body.size - at : PIECE - used;
+
+        memcpy(piece + used, body.base + at, size);
+        at += size;
+        used += size;
+        if (SSL_write(tls, piece, (int)used) != (int)used) {
             return false;
         }
     }
     return true;
 }
 
-static _Noreturn void serve(int listener, SSL_CTX *context, struct bytes body)
+static void flush_record(int file)
+{
+    static uint8_t record[RECORD_SIZE];
+    static unsigned count;
+
+    memset(record, (int)++count, sizeof record);
+    CHECK(pwrite(file, record, sizeof record, (off_t)(count % RECORDS) * RECORD_SIZE) ==
+          sizeof record);
+    CHECK(fdatasync(file) == 0);
+}
+
+/* `file` is -1 if nothing is to be flushed. */
+static _Noreturn void serve(int listener, SSL_CTX *context, struct bytes body, int file)
 {
     int one = 1;
 
@@ -71,7 +83,13 @@ static _Noreturn void serve(int listener, SSL_CTX *context, struct bytes body)
         CHECK(setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one) == 0);
         CHECK(SSL_set_fd(tls, socket) == 1);
         while (SSL_is_init_finished(tls) || SSL_accept(tls) == 1) {
-            if (!read_request(tls) || !send_answer(tls, body)) {
+            if (!read_request(tls)) {
+                break;
+            }
+            if (file >= 0) {
+                flush_record(file);
+            }
+            if (!send_answer(tls, body)) {
                 break;
             }
         }
@@ -80,7 +98,8 @@ static _Noreturn void serve(int listener, SSL_CTX *context, struct bytes body)
     }
 }
 
-void ready_answer_create(struct ready_answer *answer, const char *server_dir, struct bytes body)
+void ready_answer_create(
+    struct ready_answer *answer, const char *server_dir, struct bytes body, bool flushes)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};
     socklen_t length = sizeof address;
@@ -103,7 +122,7 @@ void ready_answer_create(struct ready_answer *answer, const char *server_dir, st
     answer->process = fork();
     CHECK(answer->process >= 0);
     if (answer->process == 0) {
-        serve(listener, context, body);
+        serve(listener, context, body, flushes ? limits_open_zeroed_file(server_dir) : -1);
     }
     close(listener);
     SSL_CTX_free(context);

@@ -19,8 +19,10 @@ struct ready_answer {
 };
 
 /* Serve `body` with the certificate and key of the server in `server_dir`, to one connection after
- * the other; ends the program where that cannot be. */
-void ready_answer_create(struct ready_answer *answer, const char *server_dir, struct bytes body);
+ * the other; ends the program where that cannot be. With `flushes`, it writes and flushes 1 KiB
+ * before each response. */
+void ready_answer_create(
+    struct ready_answer *answer, const char *server_dir, struct bytes body, bool flushes);
 void ready_answer_destroy(struct ready_answer *answer);
 
 #endif

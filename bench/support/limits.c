@@ -66,8 +66,7 @@ static struct limits_timing timer_end(struct timer *timer)
     return timing;
 }
 
-/* A file without a name, written full of zeros, so that a write inside it changes no metadata. */
-static int open_zeroed_file(const char *beside)
+int limits_open_zeroed_file(const char *beside)
 {
     static const uint8_t zeros[1 << 20];
     char path[4096];
@@ -93,7 +92,7 @@ static int open_zeroed_file(const char *beside)
 struct limits_timing limits_flush(const char *beside, uint32_t size, double run_s)
 {
     static uint8_t block[LIMITS_BLOCK_MAX];
-    int file = open_zeroed_file(beside);
+    int file = limits_open_zeroed_file(beside);
     struct timer timer;
     uint32_t offset = 0;
 

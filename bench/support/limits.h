@@ -21,6 +21,10 @@ struct limits_timing {
     double p99_us;
 };
 
+/* Create a file without a name in the folder of the path `beside`. It has at least 1 MiB of zeros,
+ * so that a write inside them changes no metadata. The caller closes the descriptor. */
+int limits_open_zeroed_file(const char *beside);
+
 /* Write `size` <= LIMITS_BLOCK_MAX bytes behind the last ones into a file filled with zeros
  * beforehand and fdatasync() it, one after the other for `run_s` seconds. The file lies in the
  * folder of the path `beside`. */
