@@ -158,8 +158,8 @@ static bool check_displaced(struct node *node, const struct doc *doc)
     if (!was_displaced) {
         snprintf(text, sizeof text,
             "node %s now belongs to another machine, so the agent at %s starts no pods: "
-            "shut that machine down, or join it under another name",
-            node->options.name, node->options.address);
+            "shut the machine at %s down, or join it under another name",
+            node->options.name, node->options.address, node->options.address);
         trace(TRACE_WARNING, "agent", "%s", text);
         if (node->options.recorder != NULL) {
             event_recorder_tell(

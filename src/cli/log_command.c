@@ -489,9 +489,8 @@ static enum exit_code verify_parts(const struct arguments *arguments,
     if (undone > 0) {
         fprintf(stderr,
             "reckon log verify: cannot check %zu of the checkpoints: they are from before a "
-            "restore, "
-            "and the copy starts after it\n",
-            undone);
+            "restore, and %s starts after it\n",
+            undone, arguments->data);
         worst = worst == EXIT_CODE_OK ? EXIT_CODE_FAILED : worst;
     }
     free(positions);
