@@ -206,6 +206,11 @@ static void send_status(struct pod_worker *worker)
         return;
     }
     tree_set(&tree, &metadata, "uid", doc_text(worker->uid));
+    /* After an outage, a restore may have undone the deletion. The Pod must not fail then. */
+    if (worker->life.is_deleted && (worker->retry_ms != 0 || incarnation != worker->incarnation)) {
+        tree_set(&tree, &metadata, "resourceVersion",
+            doc_string(tree_text(tree_at(&worker->copy->doc, "metadata"), "resourceVersion")));
+    }
     tree_set(&tree, &body, "metadata", metadata);
     tree_set(&tree, &body, "status", difference);
     make_path(worker, "/status", path);
