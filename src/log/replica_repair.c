@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "log/repair/quarantine.h"
@@ -14,7 +15,8 @@ enum {
     SCRUB_PAUSE_FACTOR = 9,                /* The scrub runs a tenth of the time, */
     SCRUB_PAUSE_MAX_MS = 24 * 3600 * 1000, /* but starts at least once a day. */
     PROBE_PAUSE_MS = 1000,
-    REMOVE_PAUSE_MS = 60000,
+    REMOVE_PAUSE_MIN_MS = 2000,
+    REMOVE_PAUSE_MAX_MS = 60000,
     SEARCH_PAUSE_MS = 60000,
     VERIFY_WAIT_MS = 300000,      /* A snapshot waits this long for the verification of the log, */
     VERIFY_URGENT_WAIT_MS = 5000, /* or this long if writes need its receiver. */
@@ -496,13 +498,16 @@ static void on_files_removed(struct store_job *job, enum err result)
     }
     replica->repair.phase = REPAIR_RESTING;
     if (result != ERR_OK) {
-        replica->repair.remove_due_ms = env_now_ms(replica->env) + REMOVE_PAUSE_MS;
+        replica->repair.remove_due_ms =
+            env_now_ms(replica->env) + backoff_exact(REMOVE_PAUSE_MIN_MS, REMOVE_PAUSE_MAX_MS,
+                                           replica->repair.remove_failures++);
         trace(TRACE_WARNING, "repair", "cannot delete %s/" QUARANTINE_PREFIX "*: %s",
             store_dir(replica->store), err_text(result));
         return;
     }
     state = *store_repair_state(replica->store);
     state.quarantines = 0;
+    replica->repair.remove_failures = 0;
     store_set_repair_state(replica->store, &state);
 }
 
