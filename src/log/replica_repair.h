@@ -44,6 +44,7 @@ struct repair {
 
     bool is_start_reported, is_stall_reported;
     uint64_t stall_report_ms, remove_due_ms;
+    uint32_t remove_failures;
     uint64_t verified_passes; /* After so many, the replacement of set-aside files has been read. */
     uint64_t matched_term; /* The term whose leader was first heard with commit index `target`. */
     uint64_t target;

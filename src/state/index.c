@@ -379,7 +379,8 @@ static void change_pod(
     }
     occupancy_change(&index->map, namespace, old, new);
     value_index_change(&index->map, before, after);
-    has_same_metadata = old != NULL && new != NULL &&bytes_are_equal(old->labels, new->labels) &&
+    has_same_metadata = before != NULL && after != NULL &&
+                        bytes_are_equal(old->labels, new->labels) &&
                         bytes_are_equal(old->owners, new->owners);
     find_places_of_pod(old, namespace, has_same_metadata, &from);
     find_places_of_pod(new, namespace, has_same_metadata, &to);

@@ -4,11 +4,20 @@
 #include <errno.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/check.h"
+
+/* For ps and pgrep. argv[0] cannot grow, so a longer name is cut there. */
+static void set_name(const char *name)
+{
+    (void)prctl(PR_SET_NAME, name);
+    (void)snprintf(program_invocation_name, strlen(program_invocation_name) + 1, "%s", name);
+}
 
 /* Like child_dispatch(), for a process that was forked. */
 static void become_child(const char *name, int channel)
@@ -17,7 +26,7 @@ static void become_child(const char *name, int channel)
     (void)close(channel);
     (void)setsid();
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)prctl(PR_SET_NAME, name);
+    set_name(name);
 }
 
 void zygote_serve(const char *name)
@@ -25,7 +34,7 @@ void zygote_serve(const char *name)
     static struct child_message message;
     int channel = -1;
 
-    (void)prctl(PR_SET_NAME, ZYGOTE_NAME);
+    set_name(ZYGOTE_NAME);
     while (child_receive(CHILD_CHANNEL_FD, -1, &message, &channel) == ERR_OK) {
         uint8_t reply[ZYGOTE_NUMBER_SIZE];
         long pid = -EMFILE; /* The kernel drops a descriptor that does not fit. */

@@ -155,7 +155,8 @@ uint64_t replica_health_successor(const struct replica *replica)
     for (struct list *at = replica->remotes.next; at != &replica->remotes; at = at->next) {
         const struct remote *remote = LIST_ITEM(at, struct remote, link);
         uint64_t match = consensus_match_index(replica->consensus, remote->id);
-        uint64_t rank = is_degraded(remote) ? 1 : has_stalled(remote) ? 2 : 2 + match;
+        bool is_ready = match >= consensus_commit_index(replica->consensus) && !has_stalled(remote);
+        uint64_t rank = is_degraded(remote) ? 1 : 1 + match + (is_ready ? UINT64_MAX / 2 : 0);
 
         if (rank > best_rank && match > 0 && is_responsive_voter(replica, remote) &&
             !remote->is_disk_full && may_succeed(replica, remote, match)) {

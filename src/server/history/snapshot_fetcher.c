@@ -12,7 +12,7 @@
 #include "log/client.h"
 #include "log/repair/scrubber.h"
 
-enum { TICK_MS = 1000, REST_TICKS_MAX = 64, ARGUMENTS_MAX = 32 };
+enum { TICK_MS = 1000, REST_TICKS_MAX = 64, WAIT_TICKS_MAX = 10, ARGUMENTS_MAX = 32 };
 
 struct snapshot_fetcher {
     struct snapshot_fetcher_options options;
@@ -30,6 +30,7 @@ struct snapshot_fetcher {
     uint32_t part;   /* The requested part; 0 is the header. */
     uint64_t purges; /* past_host_purges() when the download began. */
     struct snapshot_writer_draft draft;
+    unsigned waits;   /* Ticks for which `draft` has waited for a purge. */
     bool has_oldest;  /* This server's oldest snapshot was intact at the last check. */
     bool is_complete; /* `draft` is fully downloaded. */
     bool is_busy;     /* A check or a download is running. */
@@ -124,6 +125,7 @@ static void start_download(struct snapshot_fetcher *fetcher)
         .addresses_count = 1};
 
     fetcher->turn++;
+    fetcher->waits = 0;
     memcpy(options.cluster_id, fetcher->options.cluster_id, sizeof options.cluster_id);
     fetcher->purges = past_host_purges(fetcher->options.past_read);
     if (client_create(fetcher->options.env, &options, &fetcher->client) == ERR_OK) {
@@ -188,8 +190,10 @@ static void hand_over(struct snapshot_fetcher *fetcher)
     /* Discard a snapshot that was downloaded during a purge: it may contain the purged data. */
     if (fetcher->purges != past_host_purges(fetcher->options.past_read)) {
         fetcher->is_complete = false;
-    } else if (!must_wait(fetcher) &&
-               snapshot_writer_host_take(fetcher->options.snapshot_writer, &fetcher->draft)) {
+    } else if (must_wait(fetcher)) {
+        /* The next check finds out whether the oldest snapshot is still intact. */
+        fetcher->is_complete = ++fetcher->waits < WAIT_TICKS_MAX;
+    } else if (snapshot_writer_host_take(fetcher->options.snapshot_writer, &fetcher->draft)) {
         fetcher->is_complete = false;
         trace(TRACE_INFO, "history",
             "received the snapshot at entry %" PRIu64 " from another server", index);

@@ -27,7 +27,7 @@ static struct beacon failures[CHILD_HEALTH_KINDS];
 
 static void count_failure(const struct image_child *child)
 {
-    const size_t kind = child_health_kind(child->name);
+    const size_t kind = child_health_kind(child->forks != NULL ? child->forks : child->name);
 
     if (kind < CHILD_HEALTH_KINDS) {
         beacon_add(&failures[kind], 1);
@@ -84,7 +84,7 @@ enum err image_child_fork(
     int ends[2], pid = 0;
     enum err err;
 
-    child->name = zygote->name;
+    child->name = zygote->forks;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
         (void)folder_fail(&cause, "start", child->name);
         return fail_start(child, &cause, error);
@@ -269,10 +269,15 @@ static void drop_standard_streams(void)
     }
 }
 
-void image_child_confine(const struct confinement *confinement)
+void image_child_detach(void)
 {
     volunteer_for_oom_killer();
     drop_standard_streams();
+}
+
+void image_child_confine(const struct confinement *confinement)
+{
+    image_child_detach();
     child_confine(confinement);
 }
 

@@ -23,6 +23,7 @@ enum { IMAGE_CHILD_HEARTBEAT = UINT8_MAX };
 
 struct image_child {
     const char *name;
+    const char *forks; /* For a zygote, the name of its forks, whose failures include its own. */
     struct child process;
 };
 
@@ -31,7 +32,7 @@ struct image_child {
 MUST_USE enum err image_child_start(
     struct image_child *child, const struct child_options *options, struct error *error);
 
-/* Start a child as a fork of `zygote` (zygote_linux.h), whose name it gets. */
+/* Start a child as a fork of `zygote` (zygote_linux.h). */
 MUST_USE enum err image_child_fork(
     struct image_child *child, const struct image_child *zygote, struct error *error);
 
@@ -72,7 +73,10 @@ void image_child_read_text(struct bytes text, char out_text[ERROR_TEXT_MAX]);
 
 /* -- In the child ------------------------------------------------------------------------------ */
 
-/* Like child_confine(). The child also gives up its standard streams and its OOM protection. */
+/* Give up the standard streams and the OOM protection. */
+void image_child_detach(void);
+
+/* That, and child_confine(). */
 void image_child_confine(const struct confinement *confinement);
 
 /* Send a message. This waits without a limit, because the agent may be busy freeing disk space. */

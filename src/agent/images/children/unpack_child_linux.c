@@ -144,6 +144,7 @@ int unpack_child_run(void)
     struct error error = {0};
     bool is_layer = false;
 
+    image_child_detach();
     zygote_serve(UNPACK_CHILD_NAME);
     if (receive_directories(&arena, &directories, &is_layer) != ERR_OK) {
         return 1;

@@ -5,6 +5,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "agent/confinement/zygote_linux.h"
 #include "agent/images/children/unpack_child_linux.h"
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
@@ -44,6 +45,8 @@ enum err unpack_pool_start(struct unpack_pool *pool, struct error *error)
     }
     TRY(start_peer(&pool->decompressor, UNPACK_CHILD_DECOMPRESSOR_NAME, error));
     TRY(start_peer(&pool->zygote, UNPACK_CHILD_NAME, error));
+    pool->zygote.child.name = ZYGOTE_NAME;
+    pool->zygote.child.forks = UNPACK_CHILD_NAME;
     return image_child_await_ready(&pool->decompressor.child, error);
 }
 

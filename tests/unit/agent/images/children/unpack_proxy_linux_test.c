@@ -283,6 +283,7 @@ TEST_WITH(archives_share_the_decompressor_but_no_unpacker, enter_directory, leav
 
     assert_int_equal(unpack_in(&pool, &(struct unpack_progress){note_children, &first}), ERR_OK);
     assert_int_equal(find_child(UNPACK_CHILD_NAME), 0);
+    require_pipe(find_child(ZYGOTE_NAME), STDERR_FILENO);
     assert_int_equal(unpack_in(&pool, &(struct unpack_progress){note_children, &second}), ERR_OK);
     assert_true(first.decompressor > 0 && first.unpacker > 0 && second.unpacker > 0);
     assert_int_equal(first.decompressor, second.decompressor);
@@ -316,6 +317,7 @@ TEST_WITH(a_process_that_dies_between_archives_fails_one_job, enter_directory, l
         assert_int_equal(kill(pid, SIGKILL), 0);
         assert_int_equal(waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOWAIT), 0);
         assert_int_equal(unpack_in(&pool, NULL), ERR_IO);
+        assert_non_null(strstr(error.text, names[i]));
         assert_non_null(strstr(error.text, "ended unexpectedly (signal 9)"));
         assert_int_equal(find_child("reckon-"), 0);
     }
