@@ -3,7 +3,6 @@
 
 import argparse
 import contextlib
-import functools
 import io
 import itertools
 import json
@@ -128,6 +127,11 @@ def pull_with_containerd(reference: str) -> Sample:
     return elapsed, cpu, int(re.findall(r"VmHWM:\s*(\d+)", status)[0]) / 1024
 
 
+def pull_with_peer(options: argparse.Namespace, reference: str) -> Sample:
+    return (pull_with_reckon(options.earlier, reference) if options.earlier
+            else pull_with_containerd(reference))
+
+
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--reckon", default=str(ROOT / "build/release/reckon"))
@@ -154,14 +158,13 @@ def main() -> None:
         registry.push("2", list(create_layers(SMALL_LAYERS)))
         print("%d MB compressed" % (sum(len(one.blob) for one in layers) / 1e6))
         name = "earlier" if options.earlier else "containerd"
-        pull_with_peer = (functools.partial(pull_with_reckon, options.earlier) if options.earlier
-                          else pull_with_containerd)
         print("%-10s %-12s %8s %10s" % ("case", "metric", "reckon", name))
         slow_port = DelayingProxy(registry.port, 0.1).server_address[1]
         for case, port, tag in (("none", registry.port, 1), ("100 ms", slow_port, 1),
                                 ("40 layers", registry.port, 2)):
             reference = "%s:%d/images:%d" % (HOST, port, tag)
-            pairs = [(pull_with_reckon(options.reckon, reference), pull_with_peer(reference))
+            pairs = [(pull_with_reckon(options.reckon, reference),
+                      pull_with_peer(options, reference))
                      for _ in range(options.samples)]
             for i, (metric, unit) in enumerate(METRICS):
                 ours, peer = (statistics.median(one[i] for one in side) for side in zip(*pairs))

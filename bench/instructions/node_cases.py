@@ -68,8 +68,10 @@ def pod_start(reckon: pathlib.Path, folder: pathlib.Path, profiles: pathlib.Path
                    "the pod starts")
 
         case = Case("Pod start", operation, required=("on_chunk_read", "env_posix_answer_jobs"),
-                    optional=("run_worker",), excluded=("run_repair", "run_gauge"), warm_up=2, rounds=10)
-        return count(callgrind, pid, case, profiles)
+                    optional=("run_worker",), excluded=("run_repair", "run_gauge"),
+                    warm_up=2, rounds=10)
+        row = count(callgrind, pid, case, profiles)
+    return row
 
 
 def tar_of(files: dict[str, bytes]) -> bytes:
@@ -86,7 +88,8 @@ def image_of(layer_count: int, file_count: int) -> bytes:
     """An archive like that of `docker save`. Its gzip layers have files of random digits."""
     dice = random.Random(1)
     layers = [tar_of({"layer%d/%d/%d" % (layer, number // 50, number):
-                      dice.randbytes(FILE_SIZE // 2).hex().encode() for number in range(file_count)})
+                      dice.randbytes(FILE_SIZE // 2).hex().encode()
+                      for number in range(file_count)})
               for layer in range(layer_count)]
     files = {"%d.tar.gz" % at: gzip.compress(one, mtime=0) for at, one in enumerate(layers)}
     config = {"os": "linux", "architecture": ARCHITECTURE, "rootfs": {

@@ -571,12 +571,16 @@ TEST_WITH(quarantined_files_stay_until_their_replacement_is_intact, quarantined,
     assert_int_equal(env_path_remove(replica->env, "data/damaged-1"), ERR_NOT_FOUND);
 }
 
-TEST_WITH(a_failed_deletion_is_retried_after_a_minute, quarantined, teardown)
+TEST_WITH(a_failed_deletion_is_retried_with_a_backoff, quarantined, teardown)
 {
     verify_replacement();
     assert_int_equal(env_dir_make(replica->env, "data/damaged-1/a"), ERR_OK);
     assert_int_equal(env_dir_make(replica->env, "data/damaged-1/a/b"), ERR_OK);
     assert_true(keeps_files(0));
+    assert_in_range(repair->remove_due_ms - now_ms(), 1, 2000);
+    for (int i = 0; i < 8; i++) {
+        assert_true(keeps_files(60000));
+    }
     assert_int_equal(env_path_remove(replica->env, "data/damaged-1/a/b"), ERR_OK);
     assert_true(keeps_files(59000));
     assert_false(keeps_files(60000));

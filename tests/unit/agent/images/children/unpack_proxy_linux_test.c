@@ -82,7 +82,7 @@ TEST_WITH(the_agent_computes_the_digest_itself, enter_directory, leave_directory
 TEST_WITH(a_decompressor_that_lies_is_refused, enter_directory, leave_directory)
 {
     static const struct scripted_message lies[][2] = {{SCRIPTED(UNPACK_CHILD_BLOCK, "\0\0\0\0")},
-        {SCRIPTED(UNPACK_CHILD_BLOCK, "\1\0\4\0")}, {SCRIPTED(UNPACK_CHILD_BLOCK, "\1")},
+        {SCRIPTED(UNPACK_CHILD_BLOCK, "\1\0\20\0")}, {SCRIPTED(UNPACK_CHILD_BLOCK, "\1")},
         {OPAQUE("inside")}};
     static const struct scripted_message next[] = {NEXT, {0}};
 
