@@ -24,7 +24,7 @@
   - '^(accepts|causes) \S+ apply\S* \S+=(\[\]|\{\}|"1024Mi"|"") => (409|422, not 409|lacks .*Conflict)'
   - '^owners \S+ apply\S* \S+="" '
   - '^(accepts|causes) CustomResourceDefinition/\S+ \S+ \S+openAPIV3Schema\.\S+=(\[\]|\{\}) '
-  - '^accepts \S+ \S+ \S+\.(policies=\[\]|overhead=\{\}|resources.claims=\[\]) '
+  - '^accepts \S+ \S+ \S+\.(policies=\[\]|overhead=\{\}|resources.claims=\[\]|ownerReferences=\[\]) '
   - '^stores Pod/\S+ create spec.resources=\{\} => .status.qosClass'
 - case: Fields behind feature gates that are off by default, such as `stopSignal`, `clusterTrustBundle`, a StatefulSet's `maxUnavailable` or a Lease's `strategy`
   reckon: Keeps and validates them; Kubernetes drops them
