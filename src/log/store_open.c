@@ -64,6 +64,22 @@ static void check_watermark_owner(struct store *store, const struct archive_iden
 
 /* -- The archive ------------------------------------------------------------------------------- */
 
+/* LMDB writes the first two pages of a new file in one piece, which a power cut can tear. Such a
+ * file has never held anything. Returns whether it was emptied. */
+static bool discard_unfinished_archive(struct store *store)
+{
+    enum { FIRST_WRITE_SIZE = 2 * 4096 };
+    AUTO(env_file_close) struct env_file *file = NULL;
+    char path[PATH_MAX];
+    uint64_t size = 0;
+
+    (void)snprintf(path, sizeof path, "%s/archive", store->dir);
+    return !store->has_watermark && !quarantine_may_have_log(store->env, store->dir) &&
+           env_file_open(store->env, path, 0, &file, NULL) == ERR_OK &&
+           env_file_size(file, &size) == ERR_OK && size <= FIRST_WRITE_SIZE &&
+           env_file_truncate(file, 0) == ERR_OK;
+}
+
 static enum err open_archive(struct store *store, struct store_start *start,
     struct journal_position *out_journal, struct error *error)
 {
@@ -76,7 +92,14 @@ static enum err open_archive(struct store *store, struct store_start *start,
     if (store->watermark.repair.has_peers) {
         TRY(read_error_check_archive(store->env, store->dir, error));
     }
-    TRY(store->ops->open(store->env, store->dir, false, &store->archive, error));
+    err = store->ops->open(store->env, store->dir, false, &store->archive, error);
+    if (err == ERR_CORRUPT && discard_unfinished_archive(store)) {
+        trace(TRACE_WARNING, "store", "%s/archive was never completed, and is created again",
+            store->dir);
+        *error = (struct error){0};
+        err = store->ops->open(store->env, store->dir, false, &store->archive, error);
+    }
+    TRY(err);
     buffer_init(&start->configuration, STORE_CONFIGURATION_MAX);
     err = store->ops->get_marks(store->archive, &start->mark, out_journal,
         &start->configuration_index, &start->configuration);

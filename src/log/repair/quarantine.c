@@ -132,7 +132,8 @@ static void note_file(void *data, const char *name)
     struct contents *contents = data;
 
     contents->has_archive |= strcmp(name, "archive") == 0;
-    contents->has_log |= is_in_scope(name, REBUILD_STORE) && strcmp(name, "archive-lock") != 0;
+    contents->has_log |= is_in_scope(name, REBUILD_STORE) && strcmp(name, "archive") != 0 &&
+                         strcmp(name, "archive-lock") != 0;
 }
 
 bool quarantine_lacks_archive(struct env *env, const char *dir)
@@ -141,4 +142,11 @@ bool quarantine_lacks_archive(struct env *env, const char *dir)
 
     return env_dir_list(env, dir, note_file, &contents) == ERR_OK && contents.has_log &&
            !contents.has_archive;
+}
+
+bool quarantine_may_have_log(struct env *env, const char *dir)
+{
+    struct contents contents = {0};
+
+    return env_dir_list(env, dir, note_file, &contents) != ERR_OK || contents.has_log;
 }

@@ -30,4 +30,7 @@ MUST_USE enum err quarantine_remove(struct env *env, const char *dir);
 /* Whether `dir` has journal files or segments, but no archive. */
 bool quarantine_lacks_archive(struct env *env, const char *dir);
 
+/* Whether `dir` has any journal files or segments, or cannot be listed. */
+bool quarantine_may_have_log(struct env *env, const char *dir);
+
 #endif
