@@ -15,6 +15,8 @@ from tests.programs.harness import expect
 JSON = "application/json"
 # The functions that handle socket input, jobs from other threads, and a round of the controllers.
 WRITE = "on_chunk_read", "env_posix_answer_jobs", "run_turn"
+# Runs within a round of the controllers once a second, so its share would depend on the load.
+PERIODIC = "count_pending_pods"
 
 # Sends the requests of one operation, given its number.
 Operation = Callable[[int], None]
@@ -47,6 +49,14 @@ def count(callgrind: Callgrind, pid: int, case: Case, profiles: pathlib.Path) ->
     for number in range(case.warm_up, case.warm_up + case.rounds):
         case.operation(number)
     return case, callgrind.dump(pid, profile_of(case, profiles))
+
+
+def per_unit(case: Case, counts: Counts) -> int:
+    for name in case.required:
+        expect(counts.inclusive[name], "%s reaches %s()" % (case.name, name))
+    total = sum(counts.inclusive[name] for name in case.required + case.optional)
+    total -= sum(counts.inclusive[name] for name in (PERIODIC, *case.excluded))
+    return total // (case.rounds * case.units)
 
 
 def read(name: str, operation: Operation) -> Case:

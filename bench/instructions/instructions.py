@@ -20,8 +20,8 @@ import time
 from typing import Callable, Iterator
 
 from bench.instructions import cluster_cases, node_cases, operator_objects
-from bench.instructions.callgrind import Callgrind, Counts
-from bench.instructions.cases import JSON, Case, Operation, Row, count, read, send
+from bench.instructions.callgrind import Callgrind
+from bench.instructions.cases import JSON, Case, Operation, Row, count, per_unit, read, send
 from bench.kubernetes import objects
 from bench.support.servers import Server, reckon_server
 from tests.programs import harness
@@ -35,8 +35,6 @@ PROTOBUF = "application/vnd.kubernetes.protobuf"
 SPACE = "/api/v1/namespaces/default"
 # The allowed increase with the baseline's compiler and architecture, and with any other.
 TOLERANCE, OTHER_TOLERANCE = 0.1, 1.0
-# Runs within a round of the controllers once a second, so its share would depend on the load.
-PERIODIC = "count_pending_pods"
 
 
 def update(server: Server, collection: str, value: objects.Json, subresource: str,
@@ -136,14 +134,6 @@ def measure(options: argparse.Namespace, group: str) -> Iterator[Row]:
         profiles = options.profiles or pathlib.Path(folder, "profiles")
         profiles.mkdir(parents=True, exist_ok=True)
         yield from GROUPS[group](options.reckon, pathlib.Path(folder), profiles)
-
-
-def per_unit(case: Case, counts: Counts) -> int:
-    for name in case.required:
-        expect(counts.inclusive[name], "%s reaches %s()" % (case.name, name))
-    total = sum(counts.inclusive[name] for name in case.required + case.optional)
-    total -= sum(counts.inclusive[name] for name in (PERIODIC, *case.excluded))
-    return total // (case.rounds * case.units)
 
 
 def toolchain(binary: pathlib.Path) -> str:

@@ -6,6 +6,7 @@ import contextlib
 import gzip
 import hashlib
 import io
+import itertools
 import json
 import pathlib
 import platform
@@ -18,7 +19,7 @@ import tempfile
 from typing import Iterator
 
 from bench.instructions.callgrind import OPTIONS, Callgrind, Counts, read_profile
-from bench.instructions.cases import Case, Row, count, profile_of
+from bench.instructions.cases import Case, Row, count, per_unit, profile_of
 from bench.instructions.cluster_cases import watch
 from bench.support import agent
 from bench.support.servers import reckon_server
@@ -30,7 +31,7 @@ UNPACKERS = "reckon-inflate", "reckon-unpack"
 CHILDREN = "reckon-dns", "reckon-health", "reckon-probes", "reckon-resolver", *UNPACKERS
 ARCHITECTURE = "arm64" if platform.machine() == "aarch64" else "amd64"
 PODS = "/api/v1/namespaces/default/pods"
-SMALL_LAYERS, FILES, FILE_SIZE = 20, 500, 4096
+POD_STARTS, SMALL_LAYERS, FILES, FILE_SIZE = 9, 20, 500, 4096
 ALL = "(all)"  # In place of a function.
 
 
@@ -60,18 +61,21 @@ def pod_start(reckon: pathlib.Path, folder: pathlib.Path, profiles: pathlib.Path
         server.retry("GET", "/api/v1/namespaces/default/serviceaccounts/default")
         events = stack.enter_context(watch(server, PODS))
 
-        def operation(number: int) -> None:
-            name = "p%02d" % number
+        names = ("p%02d" % number for number in itertools.count())
+
+        def operation(_: int) -> None:
+            name = next(names)
             server.must("POST", PODS, workload.pod(name))
             expect(any(one["object"]["metadata"]["name"] == name
                        and one["object"]["status"].get("phase") == "Running" for one in events),
                    "the pod starts")
 
-        case = Case("Pod start", operation, required=("on_chunk_read", "env_posix_answer_jobs"),
-                    optional=("run_worker",), excluded=("run_repair", "run_gauge"),
-                    warm_up=2, rounds=10)
-        row = count(callgrind, pid, case, profiles)
-    return row
+        case = Case("Pod start", operation, required=("on_chunk_read", "run_call"),
+                    optional=("env_posix_answer_jobs", "volumes_host_run"), warm_up=0, rounds=1)
+        operation(0)
+        starts = [count(callgrind, pid, case, profiles) for _ in range(POD_STARTS)]
+    # The median leaves out starts that coincide with a TLS handshake or with periodic work.
+    return sorted(starts, key=lambda row: per_unit(*row))[POD_STARTS // 2]
 
 
 def tar_of(files: dict[str, bytes]) -> bytes:
