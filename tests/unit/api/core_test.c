@@ -8,6 +8,7 @@
 
 #include "api/core.h"
 #include "api/core_subscriber.h"
+#include "base/env_ops.h"
 #include "state/command.h"
 #include "state/state.h"
 #include "support/posix_world.h"
@@ -292,6 +293,59 @@ static void a_front_without_connections_gets_every_batch(void **cmocka_state)
     tear_down();
 }
 
+/* A thread that counts its wake-ups, and whose jobs run on the core's loop. */
+static struct spy {
+    struct beacon connections;
+    int wake_ups;
+    bool accepts; /* A connection arrives while a job is posted. */
+} spy;
+
+static void post_with_wake_up(struct env *env, struct env_job *job)
+{
+    (void)env;
+    spy.wake_ups++;
+    env_post(bench.world.env, job);
+}
+
+static void post_without_wake_up(struct env *env, struct env_job *job)
+{
+    (void)env;
+    beacon_add(&spy.connections, spy.accepts);
+    env_post(bench.world.env, job);
+}
+
+static int wake_ups_for_a_change(void)
+{
+    struct change_list changes = {0};
+
+    spy.wake_ups = 0;
+    put(bench.state, "a", &changes);
+    core_applied(bench.core, &changes);
+    change_list_deinit(&changes);
+    posix_world_run_for(&bench.world, 1);
+    posix_world_run_until(&bench.world, &bench.batches, (int)state_stat(bench.state).revision);
+    posix_world_run_for(&bench.world, 1);
+    return spy.wake_ups;
+}
+
+static void a_batch_wakes_a_front_only_if_it_has_a_connection(void **cmocka_state)
+{
+    static const struct env_ops ops = {
+        .post = post_with_wake_up, .lazy_post = post_without_wake_up};
+    struct env home = {.ops = &ops};
+    (void)cmocka_state;
+
+    set_up();
+    view_unref(core_subscribe(bench.core, &home, on_batch, &spy));
+    core_set_connections(bench.core, &spy, &spy.connections);
+    assert_int_equal(wake_ups_for_a_change(), 0);
+    spy.accepts = true;
+    assert_int_equal(wake_ups_for_a_change(), 1);
+    assert_int_equal(wake_ups_for_a_change(), 1);
+    assert_int_equal(beacon_see(&spy.connections), 1); /* The last batch was not posted lazily. */
+    tear_down();
+}
+
 /* At shutdown, a front's thread can handle its last batch after the core's loop has stopped. */
 static void a_receipt_may_arrive_after_the_core_is_destroyed(void **cmocka_state)
 {
@@ -324,6 +378,7 @@ int main(void)
         cmocka_unit_test(who_is_alone_knows_what_is_newest),
         cmocka_unit_test(a_busy_front_without_connections_holds_up_no_other),
         cmocka_unit_test(a_front_without_connections_gets_every_batch),
+        cmocka_unit_test(a_batch_wakes_a_front_only_if_it_has_a_connection),
         cmocka_unit_test(a_receipt_may_arrive_after_the_core_is_destroyed),
     };
 
