@@ -217,16 +217,20 @@ class Proxy(Server):
 class RelayHandler(Handler):
     def do_POST(self):
         relay, body = self.server, self.rfile.read(int(self.headers["Content-Length"]))
+        ids = [event["auditID"] for event in json.loads(body)["items"]]
         if relay.is_losing or relay.mirror is None:
-            relay.lost.update(event["auditID"] for event in json.loads(body)["items"])
+            relay.lost.update(ids)
             self.reply(200, b"{}")
             return
         self.reply(200, b"{}")
+        if not relay.is_open.is_set():
+            relay.held.update(ids)
         relay.is_open.wait()
         with https.Client(*relay.mirror) as client:
             code, text = client.request("POST", "/", body)
         if code != 200:
             relay.refusals.append((code, text))
+        relay.passed.update(ids)
 
 
 class AuditRelay(Server):
@@ -238,6 +242,6 @@ class AuditRelay(Server):
     def __init__(self):
         super().__init__(RelayHandler)
         self.mirror, self.is_losing, self.is_open = None, False, threading.Event()
-        self.lost, self.refusals = set(), []
+        self.lost, self.held, self.passed, self.refusals = set(), set(), set(), []
         self.is_open.set()
         self.start()

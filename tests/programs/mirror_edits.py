@@ -116,12 +116,17 @@ class Editors:
         else:
             self.edit(target, user, verb, field)
 
-    def write_without_change(self):
+    def write_without_change(self, target):
         """At the level Metadata, its audit event looks like that of a removal."""
-        target = self.dice.choice(self.targets)
         if target.state:
             self.clients[BYSTANDER].ask("PATCH", target.path + "?fieldManager=sync", {})
             target.no_ops.append(time.time())
+
+    def fill(self, target):
+        """Give the object a label for each key."""
+        for key in KEYS if target.state else KEYS[0] + KEYS:
+            self.serial += 1
+            self.edit(target, USERS[-1], "patch" if target.state else "create", (*LABELS, key))
 
     def request(self, target, verb, field):
         """The arguments of https.Client.request."""

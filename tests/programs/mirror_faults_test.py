@@ -123,8 +123,24 @@ class Run:
 
     def write_without_change(self):
         for _ in range(4):
-            self.editors.write_without_change()
+            self.editors.write_without_change(self.dice.choice(self.editors.targets))
             self.edit(PAUSE_MEAN_S)
+
+    def edit_before_the_last_edit_is_recorded(self):
+        """The mirror has two removals and two events, of which the first is that of a no-op."""
+        target, self.fault = self.editors.targets[0], "none"
+        self.editors.fill(target)
+        self.editors.write_without_change(target)
+        self.editors.edit(target, "ann", "remove", None)
+        first = target.edits[-1]
+        wait_for("the mirror has the event", lambda: first.audit_id in self.relay.passed)
+        self.relay.is_open.clear()
+        delay_s = self.verdict.mirror.find("/record/mirror")["delaySeconds"]
+        elapse(max(first.end + 0.75 * delay_s - time.time(), 0))
+        self.editors.edit(target, "bob", "remove", None)
+        wait_for("the first removal is recorded", lambda: target.state_of(
+            self.verdict.mirror.find(target.path)) in (first.state, target.state))
+        self.relay.is_open.set()
 
     def round(self):
         faults = [self.delay, self.throttle_with_retry_after, self.throttle, self.stall,
@@ -182,7 +198,7 @@ def check_rollbacks(mirror):
 
 def judge(run, mirror, end):
     def are_enough_named():
-        verdict.check_history(run.relay.lost)
+        verdict.check_history(run.relay.lost, run.relay.held)
         return verdict.share_named() >= NAMED_MIN
 
     verdict = run.verdict
@@ -213,6 +229,7 @@ def main():
             run.edit(CALM_S)
             for _ in range(int(sys.argv[2]) if sys.argv[2:] else 1):
                 run.round()
+            run.edit_before_the_last_edit_is_recorded()
             end = time.time()
             try:
                 catch_up(run, mirror)

@@ -129,8 +129,8 @@ class Verdict:
             items += page["items"]
         return items
 
-    def check_history(self, lost):
-        """`lost` has the IDs of the audit events that did not reach the mirror."""
+    def check_history(self, lost, held):
+        """The sets have the IDs of the audit events that the relay has dropped and delayed."""
         self.counts.clear()
         self.unnamed.clear()
         gaps = self.mirror.client.get("/record/mirror")["gaps"]
@@ -140,7 +140,10 @@ class Verdict:
             recorded = {}
             for who, before, indexes in self.changes_of(target):
                 edits = [target.edits[one] for one in indexes]
-                self.check_name(target, who, before, edits, losses)
+                # At the level Metadata, nothing tells a no-op's event from the missing one.
+                if names_of(who) != {BYSTANDER} or not any(
+                        one.audit_id in lost or one.audit_id in held for one in edits):
+                    self.check_name(target, who, before, edits, losses)
                 self.revisions.update({(target.name, one): who["revision"] for one in indexes})
                 if indexes:
                     recorded[indexes[-1]] = who, len(indexes)

@@ -184,6 +184,22 @@ static enum err load(struct late_authors *authors, size_t slot, uint64_t period)
     return err;
 }
 
+/* Whether the mirror had all records when it recorded the change. Those in the log may be fewer,
+ * and would then name the wrong candidate. */
+static bool has_all_candidates(const struct origin *origin, struct arena *arena)
+{
+    const struct doc unknown = doc_text("unknown");
+    const struct doc *candidates;
+    struct doc details;
+
+    if (origin->user.size == 0 ||
+        doc_msgpack_decode(origin->user, arena, &details, NULL) != ERR_OK) {
+        return false;
+    }
+    candidates = tree_at(&details, "candidates");
+    return tree_count(candidates) > 0 && !tree_has(candidates, &unknown);
+}
+
 enum err late_authors_find(struct late_authors *authors, const struct past_change *change,
     struct arena *arena, struct mirror_audit_author *out_author)
 {
@@ -195,6 +211,7 @@ enum err late_authors_find(struct late_authors *authors, const struct past_chang
     if (authors == NULL || !late_authors_describe(change, arena, &target)) {
         return ERR_OK;
     }
+    target.needs_revision = has_all_candidates(change->origin, arena);
     period = target.writes[target.own].to_ms / LATE_AUTHORS_PERIOD_MS;
     slot = period % LATE_AUTHORS_CACHED;
     if (authors->periods[slot] != period) {

@@ -10,7 +10,7 @@
 #include "history/replay/past_scope.h"
 #include "schema/tree.h"
 
-enum { RECORD_MAX = 32 << 10, MARGIN_MS = 1000 };
+enum { RECORD_MAX = 32 << 10 };
 
 uint32_t mirror_audit_hash_manager(struct bytes manager)
 {
@@ -215,7 +215,7 @@ uint64_t mirror_audit_delay_ms(const struct mirror_audit *audit)
 {
     uint64_t late_ms =
         audit->late_ms[0] > audit->late_ms[1] ? audit->late_ms[0] : audit->late_ms[1];
-    uint64_t delay_ms = (late_ms + MARGIN_MS + 999) / 1000 * 1000;
+    uint64_t delay_ms = (late_ms + MIRROR_AUDIT_DELAY_MARGIN_MS + 999) / 1000 * 1000;
 
     if (delay_ms < MIRROR_AUDIT_DELAY_MIN_MS) {
         return MIRROR_AUDIT_DELAY_MIN_MS;

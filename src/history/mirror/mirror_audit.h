@@ -30,6 +30,8 @@
 #define MIRROR_AUDIT_NEIGHBOURS_MAX 12 /* On each side of a change. */
 #define MIRROR_AUDIT_WRITES_MAX (2 * MIRROR_AUDIT_NEIGHBOURS_MAX + 1)
 #define MIRROR_AUDIT_CANDIDATES_MAX 8
+#define MIRROR_AUDIT_DELAY_MARGIN_MS                                                               \
+    1000 /* The delay exceeds the lag of events by at least this. */
 #define MIRROR_AUDIT_DELAY_MIN_MS 2000
 #define MIRROR_AUDIT_DELAY_MAX_MS 35000
 /* The delay adapts to the events of the current and the previous period of this length. */
@@ -73,6 +75,8 @@ struct mirror_audit_change {
     /* The change itself at the index `own`, among the adjacent changes of its object. */
     struct mirror_audit_write writes[MIRROR_AUDIT_WRITES_MAX];
     uint32_t count, own;
+    uint32_t pending;    /* The records of this many writes at the end may not have arrived yet. */
+    bool needs_revision; /* Only a record with its revision may explain it. */
 };
 
 struct mirror_audit_author {

@@ -226,6 +226,27 @@ static uint64_t align(const struct search *search, bool *out_is_certain)
     return *out_is_certain ? best : fitting;
 }
 
+/* A write without its record can take that of the write before it, and so on until one takes the
+ * record of a no-op request. So the alignment without the pending writes counts too. */
+static uint64_t align_both(struct search *search, bool *out_is_certain)
+{
+    struct mirror_audit_change *change = &search->change;
+    uint64_t chosen = align(search, out_is_certain);
+    bool is_certain;
+
+    if (change->own + change->pending >= change->count) {
+        *out_is_certain = false;
+        return search->fitting[change->own];
+    }
+    if (change->pending > 0) {
+        change->count -= change->pending;
+        chosen |= align(search, &is_certain);
+        change->count += change->pending;
+        *out_is_certain &= is_certain;
+    }
+    return chosen;
+}
+
 static bool are_concurrent(
     const struct mirror_audit_record *earlier, const struct mirror_audit_record *later)
 {
@@ -233,9 +254,21 @@ static bool are_concurrent(
                                 : later->time_ms < earlier->time_ms + CONCURRENT_MS;
 }
 
-/* Requests that overlap may have been applied in any order. Extend `chosen` by them. */
+static bool has_spare_record(const struct search *search, uint64_t rivals)
+{
+    int spare = __builtin_popcountll(rivals);
+
+    for (uint32_t i = 0; i < search->change.count; i++) {
+        spare -= search->fitting[i] != 0;
+    }
+    return spare > 0;
+}
+
+/* Requests that overlap may have been applied in any order. Extend `chosen` by them. With a spare
+ * record, a wrong order can also shift the alignment past both. */
 static uint64_t add_concurrent(const struct search *search, uint64_t rivals, uint64_t chosen)
 {
+    const bool has_spare = has_spare_record(search, rivals);
     uint64_t former = 0;
 
     while (chosen != former) {
@@ -244,7 +277,7 @@ static uint64_t add_concurrent(const struct search *search, uint64_t rivals, uin
             for (uint32_t j = i + 1; j < search->count; j++) {
                 const uint64_t pair = bit(i) | bit(j);
 
-                if ((rivals & pair) == pair && (chosen & pair) != 0 &&
+                if ((rivals & pair) == pair && (has_spare || (chosen & pair) != 0) &&
                     are_concurrent(search->records[i], search->records[j])) {
                     chosen |= pair;
                 }
@@ -356,7 +389,7 @@ static struct mirror_audit_author decide(struct search *search, bool may_name, s
     const enum mirror_audit_type type = record_type_of(&search->change.writes[search->change.own]);
     bool is_certain, is_unanimous = true;
     const uint64_t chosen =
-        add_nameless(search, add_concurrent(search, rivals, align(search, &is_certain)));
+        add_nameless(search, add_concurrent(search, rivals, align_both(search, &is_certain)));
 
     for (uint32_t i = 0; i < search->count; i++) {
         const struct mirror_audit_record *record = search->records[i];
@@ -383,6 +416,7 @@ static bool collect_nameless(struct search *search, struct mirror_audit_record *
     struct mirror_audit_write *own = &change->writes[0];
 
     *own = change->writes[change->own];
+    change->pending = change->own + change->pending >= change->count;
     change->own = 0;
     change->count = 1;
     if (own->type == MIRROR_AUDIT_DELETE && own->from_ms + COLLECTION_MS < own->to_ms) {
@@ -414,6 +448,9 @@ struct mirror_audit_author mirror_audit_find(
     found = change->is_listed ? NULL : find_revision(&search);
     if (found != NULL) {
         return take_record(&search, found, arena);
+    }
+    if (change->needs_revision) {
+        return (struct mirror_audit_author){0};
     }
     if (own->type == MIRROR_AUDIT_DELETE ||
         (own->type == MIRROR_AUDIT_CREATE && change->is_generated)) {

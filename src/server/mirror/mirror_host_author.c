@@ -257,6 +257,13 @@ static const struct doc *decode_body(const struct mirror_change *change, struct 
                                                                                          : NULL;
 }
 
+/* Whether the change is so recent that its record may be on its way. */
+static bool is_pending(const struct mirror_host *host, const struct mirror_change *change)
+{
+    return !change->is_listed &&
+           change->due_ms > env_now_ms(host->options.env) + MIRROR_AUDIT_DELAY_MARGIN_MS;
+}
+
 static void add_later(const struct mirror_host *host, const struct mirror_change *change,
     struct arena *arena, struct mirror_audit_change *query)
 {
@@ -286,6 +293,7 @@ static void add_later(const struct mirror_host *host, const struct mirror_change
         write = mirror_write_describe(&versions, arena);
         if (!write.ends_deletion && is_adjacent(&query->writes[query->own], &write.request)) {
             query->writes[query->count++] = write.request;
+            query->pending += query->pending > 0 || is_pending(host, next);
         }
     }
     arena_release(arena, mark);
@@ -305,6 +313,7 @@ static void add_writes(struct mirror_host *host, const struct mirror_change *cha
     }
     query->own = query->count;
     query->writes[query->count++] = write->request;
+    query->pending = is_pending(host, change); /* A long queue skips the delay. */
     if (is_aligned && !is_component) {
         add_later(host, change, arena, query);
     }

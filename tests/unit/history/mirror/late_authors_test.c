@@ -10,12 +10,22 @@
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
+/* The details of the author that the mirror recorded with the change. */
+static struct buffer recorded = {.size_max = 1024};
+
+static void record_candidates(const char *names)
+{
+    recorded.size = 0;
+    assert_int_equal(
+        doc_msgpack_encode(yaml_doc("candidates: %s", names), DOC_WALK_AS_IS, &recorded), ERR_OK);
+}
+
 static bool is_by(struct late_authors *authors, const char *annotation, const char *user)
 {
     static const char key[] = "\0configmaps\0shop\0a";
     AUTO(buffer_deinit) struct buffer packed = {.size_max = 1024};
     const struct entry_header header = {0};
-    struct origin origin = {0};
+    struct origin origin = {.user = buffer_bytes(&recorded)};
     const struct past_change change = {
         .key = bytes_of(key, sizeof key - 1), .header = &header, .origin = &origin};
     struct mirror_audit_author late;
@@ -53,6 +63,36 @@ TEST(the_golden_batch_is_found_after_its_deletion)
     assert_true(is_by(&authors, "7 600200 0 1 600000 999 0 0 1", ""));
     assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 4 1", ""));
     assert_true(is_by(&authors, "7 600200 0 0 600000 999", ""));
+    late_authors_deinit(&authors);
+    history_rig_deinit(&rig);
+}
+
+TEST(a_part_of_the_records_does_not_replace_the_complete_candidates)
+{
+    static const uint8_t uid[OBJECT_UID_SIZE] = {1};
+    static struct history_rig rig;
+    AUTO(buffer_deinit) struct buffer batch = {.size_max = 1024};
+    struct operation put = {.kind = OPERATION_PUT,
+        .key = object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", "audit-2"),
+        .uid = uid};
+    struct late_authors authors;
+
+    assert_int_equal(
+        doc_msgpack_encode(
+            yaml_doc("items: [{key: /configmaps/shop/a, change: update, user: eve, time: 600100},"
+                     "{key: /configmaps/shop/a, user: ann, revision: 8, time: 600200}]"),
+            DOC_WALK_CANONICAL, &batch),
+        ERR_OK);
+    put.payload = buffer_bytes(&batch);
+    history_rig_init(&rig);
+    assert_int_equal(history_rig_write(&rig, &put, 1), ERR_OK);
+    late_authors_init(&authors, &rig.log);
+    record_candidates("[eve, unknown]");
+    assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 1 1", "eve"));
+    record_candidates("[eve, ann]");
+    assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 1 1", ""));
+    assert_true(is_by(&authors, "8 600200 0 0 600000 999 0 1 1", "ann"));
+    buffer_deinit(&recorded);
     late_authors_deinit(&authors);
     history_rig_deinit(&rig);
 }

@@ -104,6 +104,40 @@ TEST(writes_in_one_second_are_told_apart_by_their_order)
     assert_by(&audit, one_of(1, 3), "bob?eve?"); /* Their requests overlap. */
 }
 
+static struct mirror_audit_change with_pending(struct mirror_audit_change change, uint32_t pending)
+{
+    change.pending = pending;
+    return change;
+}
+
+TEST(a_record_that_is_on_its_way_does_not_shift_the_alignment)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: eve, time: 9100", 9900);
+    assert_by(&audit, with_pending(one_of(0, 1), 1), "eve?unknown?");
+    assert_by(&audit, with_pending(one_of(0, 2), 1), "eve?unknown?");
+    add(&audit, "a", "change: update, user: ann, time: 9200", 9900);
+    assert_by(&audit, with_pending(one_of(0, 2), 1), "eve?ann?");
+    assert_by(&audit, one_of(0, 2), "eve");
+    add(&audit, "a", "change: update, user: bob, revision: 7, time: 9300", 9900);
+    assert_by(&audit, with_pending(one_of(0, 1), 1), "bob");
+}
+
+TEST(overlapping_requests_do_not_shift_the_alignment_to_a_no_op)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = one_of(1, 2);
+
+    change.writes[1] = write_at(9, "");
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: ann, manager: flux, start: 9100, time: 9110", 9900);
+    add(&audit, "a", "change: update, user: bob, manager: helm, start: 9090, time: 9120", 9900);
+    add(&audit, "a", "change: update, user: eve, manager: flux, start: 9500, time: 9510", 9900);
+    assert_by(&audit, change, "ann?bob?eve?");
+}
+
 TEST(sessions_of_a_shared_role_are_different_users)
 {
     AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
