@@ -35,6 +35,11 @@ static enum trace_level level_of_failure(
     return now_ms < worker->refusal_warning_ms ? TRACE_DEBUG : TRACE_WARNING;
 }
 
+static uint64_t incarnation_of(const struct pod_worker *worker)
+{
+    return worker->shared.incarnation == NULL ? 0 : *worker->shared.incarnation;
+}
+
 /* -- Forgetting -------------------------------------------------------------------------------- */
 
 static void on_forgotten(void *data, const struct api_outcome *outcome)
@@ -66,11 +71,13 @@ static void forget(struct pod_worker *worker)
     struct api_ask ask = {.method = "DELETE",
         .target = path,
         .body = &body,
+        .expires_on_restore = true,
         .on_answered = on_forgotten,
         .data = worker};
     struct tree tree;
 
     worker->is_forgetting = false;
+    worker->may_be_undeleted |= incarnation_of(worker) != worker->incarnation;
     arena_init(&arena, 1 << 16);
     tree_init(&tree, &arena);
     make_path(worker, "", path);
@@ -171,7 +178,7 @@ static void send_status(struct pod_worker *worker)
 {
     const struct doc *before = doc_lookup(&worker->copy->doc, "status");
     const struct doc *sent = find_sent(worker);
-    uint64_t incarnation = worker->shared.incarnation == NULL ? 0 : *worker->shared.incarnation;
+    uint64_t incarnation = incarnation_of(worker);
     struct pod_status_known known = {.before = before,
         .sent = sent,
         .resize = &worker->resize,
@@ -190,6 +197,7 @@ static void send_status(struct pod_worker *worker)
         .target = path,
         .content_type = API_CLIENT_MERGE_PATCH,
         .body = &body,
+        .expires_on_restore = worker->life.is_deleted,
         .on_answered = on_status_sent,
         .data = worker};
     struct tree tree;

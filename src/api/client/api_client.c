@@ -252,6 +252,13 @@ static void on_begun(void *data, struct http_reply *reply, struct bytes text)
     }
 }
 
+#define OUTDATED_TEXT "the cluster was recovered or restored while the request waited"
+
+static bool is_outdated(const struct api_client *client, const struct api_request *request)
+{
+    return request != NULL && request->incarnation < client->incarnation.newest;
+}
+
 /* After a recovery, the connections to former members end too. */
 static const char *on_identified(void *data, const struct pki_identity *server)
 {
@@ -271,7 +278,7 @@ static const char *on_identified(void *data, const struct pki_identity *server)
             api_client_wake(client);
         }
     }
-    return NULL;
+    return is_outdated(client, slot->request) ? OUTDATED_TEXT : NULL;
 }
 
 static const struct api_connection_hooks hooks = {.on_identified = on_identified,
@@ -428,9 +435,10 @@ static void sweep_waiting(struct api_client *client)
     for (struct list *link = client->waiting.next; link != &client->waiting; link = next) {
         struct api_request *request = LIST_ITEM(link, struct api_request, link);
         next = link->next;
-        if (now_ms >= request->deadline_ms) {
+        if (now_ms >= request->deadline_ms || is_outdated(client, request)) {
             list_remove(link);
-            answer_failure(client, request, ERR_TIMEOUT, "no server could be reached");
+            answer_failure(client, request, ERR_TIMEOUT,
+                is_outdated(client, request) ? OUTDATED_TEXT : "no server could be reached");
             next = client->waiting.next; /* The callback may have changed the list. */
         }
     }
@@ -614,6 +622,7 @@ enum err api_client_ask(
     request->content_type = ask->content_type == NULL ? API_CLIENT_JSON : ask->content_type;
     request->timeout_ms = ask->timeout_ms != 0 ? ask->timeout_ms : timeout_ms;
     request->deadline_ms = env_now_ms(client->env) + request->timeout_ms;
+    request->incarnation = ask->expires_on_restore ? client->incarnation.newest : UINT64_MAX;
     request->on_line = ask->on_line;
     request->on_begun = ask->on_begun;
     request->on_answered = ask->on_answered;

@@ -84,6 +84,7 @@ struct api_ask {
     const char *content_type; /* Of the body; NULL: JSON. */
     const struct doc *body;   /* NULL: none. A binary is sent as it is. */
     uint32_t timeout_ms;      /* Until the answer, of streams until the next bytes; 0: default. */
+    bool expires_on_restore;  /* It fails unsent if the cluster's incarnation rises meanwhile. */
     api_line_fn on_line;      /* Makes it a stream: called for each line of an answer with 200. */
     void (*on_begun)(void *data); /* The stream has got its 200; may be NULL. */
     api_answered_fn on_answered;  /* Streams: it has ended. NULL: nobody wants to know. */

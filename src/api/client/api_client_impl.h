@@ -21,6 +21,7 @@ struct api_request {
     uint32_t timeout_ms;
     uint64_t deadline_ms;
     uint64_t not_before_ms; /* It pauses; UINT64_MAX: until api_client_resume(). */
+    uint64_t incarnation;   /* The newest to which it may be sent. */
     unsigned failures, repeats;
     bool is_redirected; /* `target` includes the client's prefix. */
     uint64_t renewals;  /* The client's count when it was sent. */

@@ -220,6 +220,22 @@ static void delete_at_the_quota(void)
     rig.read_refusal = rig.propose_refusal = ERR_OK;
 }
 
+/* The refused DELETE is repeated before the agent's poll has noticed the restore. */
+static void delete_after_a_restore(void)
+{
+    static const uint64_t incarnation = 7;
+    const uint64_t retry_ms = pod_worker_life(worker)->not_before_ms;
+
+    assert_false(worker->may_be_undeleted);
+    rig.read_refusal = rig.propose_refusal = ERR_QUOTA;
+    worker->shared.incarnation = &incarnation;
+    while (pod_worker_life(worker)->not_before_ms <= retry_ms) {
+        posix_world_run_for(&rig.world, 1);
+    }
+    assert_true(worker->may_be_undeleted);
+    rig.read_refusal = rig.propose_refusal = ERR_OK;
+}
+
 /* The Pod is in no API: its status finds no taker, and it goes when it vanishes. */
 static void a_worker_carries_a_pod_through_its_life(void **cmocka_state)
 {
@@ -276,6 +292,7 @@ static void a_worker_carries_a_pod_through_its_life(void **cmocka_state)
     look_into(paper, &arena);
     evict(paper);
     delete_at_the_quota();
+    delete_after_a_restore();
     pod_worker_vanish(worker);
     posix_world_run_until(&rig.world, &gone, 1);
     assert_int_equal(runtime_paper_sandboxes_count(paper), 0);

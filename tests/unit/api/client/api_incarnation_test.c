@@ -10,6 +10,7 @@
 
 static struct credentials authority;
 static uint64_t raised;
+static bool expires_on_restore;
 
 static void on_raised(void *data, uint64_t newest)
 {
@@ -73,7 +74,7 @@ static unsigned ask(const char *organization, uint64_t newest)
                               .agent = "test",
                               .addresses = &address,
                               .addresses_count = 1,
-                              .attempts_max = 1,
+                              .attempts_max = expires_on_restore ? 0 : 1,
                               .incarnation = {.newest = newest, .on_raised = on_raised}},
             &client),
         ERR_OK);
@@ -81,6 +82,7 @@ static unsigned ask(const char *organization, uint64_t newest)
                          &(struct api_ask){.method = "GET",
                              .target = "/version",
                              .timeout_ms = 600000,
+                             .expires_on_restore = expires_on_restore,
                              .on_answered = on_answered,
                              .data = &answer},
                          NULL),
@@ -105,6 +107,16 @@ TEST(a_client_refuses_servers_from_before_a_recovery)
     assert_int_equal(raised, 0);
     assert_int_equal(ask(API_INCARNATION_PREFIX "8", 7), 200);
     assert_int_equal(raised, 8);
+    credentials_deinit(&authority);
+}
+
+TEST(a_request_can_expire_with_its_incarnation)
+{
+    credentials_make_authority(&authority);
+    expires_on_restore = true;
+    assert_int_equal(ask(API_INCARNATION_PREFIX "7", 7), 200);
+    assert_int_equal(ask(API_INCARNATION_PREFIX "8", 7), 0);
+    expires_on_restore = false;
     credentials_deinit(&authority);
 }
 
