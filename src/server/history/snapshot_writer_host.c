@@ -226,7 +226,7 @@ static void on_timer(void *data)
     } else {
         host->purpose = PURPOSE_GAP;
     }
-    if ((host->purpose == PURPOSE_GAP && host->is_filled) ||
+    if ((host->purpose == PURPOSE_GAP && (host->is_filled || !host->is_redacted)) ||
         (host->purpose != PURPOSE_SNAPSHOT_REDACTOR && write_load_is_high(&host->write_load) &&
             ++host->busy_ticks < BUSY_TICKS)) {
         return;

@@ -36,7 +36,8 @@ MUST_USE enum err snapshot_writer_host_create(
  */
 void snapshot_writer_host_invalidate(struct snapshot_writer_host *host);
 
-/* Whether all snapshots were found free of redacted data since then. */
+/* Whether all snapshots were found free of redacted data since then. Purges are applied only to
+ * the oldest snapshot, so until then none may be replayed from it or stored before it. */
 bool snapshot_writer_host_is_redacted(const struct snapshot_writer_host *host);
 
 /* Store a snapshot that was fetched or built elsewhere, and empty `draft`. False: busy, try later.

@@ -32,6 +32,7 @@ struct backup_rebuilder {
 
     /* The running job owns these. */
     struct snapshot_header wanted; /* It has no pieces if the damaged one is gone. */
+    bool has_oldest;               /* The oldest snapshot is intact, but too recent. */
     uint64_t timeline;
     uint64_t purges; /* past_host_purges() when it began. */
     struct snapshot_writer_draft draft;
@@ -160,10 +161,12 @@ static void on_rebuilt(struct env_job *job)
 /* ERR_NOT_FOUND: the oldest entries have no intact snapshot to be replayed from. */
 static enum err check_history(struct past_job *job, const struct past_log *log)
 {
-    struct snapshot_header *wanted = &LIST_ITEM(job, struct backup_rebuilder, checking)->wanted;
+    struct backup_rebuilder *rebuilder = LIST_ITEM(job, struct backup_rebuilder, checking);
+    struct snapshot_header *wanted = &rebuilder->wanted;
     struct archive_floor floor;
     enum err err;
 
+    rebuilder->has_oldest = false;
     TRY(log->ops->get_floor(log->archive, &floor));
     if (floor.index <= 1) {
         return ERR_OK;
@@ -174,6 +177,7 @@ static enum err check_history(struct past_job *job, const struct past_log *log)
         return ERR_NOT_FOUND;
     }
     if (err == ERR_NOT_FOUND || (err == ERR_OK && wanted->index >= floor.index)) {
+        rebuilder->has_oldest = err == ERR_OK;
         *wanted =
             (struct snapshot_header){.index = floor.index - 1, .revision = floor.revision - 1};
         return ERR_NOT_FOUND;
@@ -185,6 +189,13 @@ static void on_checked(struct past_job *job, enum err result)
 {
     struct backup_rebuilder *rebuilder = LIST_ITEM(job, struct backup_rebuilder, checking);
 
+    /* A later purge discards the draft, so it is enough to wait here. */
+    if (result == ERR_NOT_FOUND && rebuilder->has_oldest &&
+        !snapshot_writer_host_is_redacted(rebuilder->history->snapshot_writer)) {
+        rebuilder->is_busy = false;
+        schedule(rebuilder, PEERS_MS);
+        return;
+    }
     rebuilder->is_busy =
         result == ERR_NOT_FOUND && beacon_see(&rebuilder->stop) == 0 &&
         (rebuilder->worker != NULL || env_worker_create(rebuilder->options.env, "backup-rebuild",

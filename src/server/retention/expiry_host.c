@@ -96,6 +96,7 @@ static void on_timer(void *data)
     host->purges = past_host_purges(host->past_read);
     host->may_build = host->bounds.is_replayable && !store_is_full(host->store) &&
                       !status.is_installing &&
+                      snapshot_writer_host_is_redacted(host->snapshot_writer) &&
                       !(status.is_fetching_history && status.repair.lacks_history) &&
                       env_now_ms(host->env) >= host->retry_ms;
     host->job = (struct past_job){.name = "expiry", .run = examine, .on_done = on_examined};

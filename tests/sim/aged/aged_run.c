@@ -409,6 +409,8 @@ static void a_purge_reaches_the_oldest_snapshot_after_a_failure(void **cmocka_st
     aged_run(&aged, 5);
     assert_int_equal(aged_with_log(&aged, 0, damage_entry, &index), ERR_OK);
     snapshot_writer_host_invalidate(server_at(0)->record.snapshot_writer);
+    aged_run(&aged, 12);
+    assert_false(server_at(0)->record.expiry.may_build); /* It would replay the oldest snapshot. */
     await_scrub(0);
     expire(1);
     aged_purge(&aged, find_old_write());
