@@ -8,6 +8,8 @@
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
+#include <unistd.h>
 
 #include "base/auto.h"
 #include "base/trace.h"
@@ -68,7 +70,8 @@ static void check_watermark_owner(struct store *store, const struct archive_iden
  * file has never held anything. Returns whether it was emptied. */
 static bool discard_unfinished_archive(struct store *store)
 {
-    enum { FIRST_WRITE_SIZE = 2 * 4096 };
+    enum { LMDB_PAGE_MAX = 32 << 10 };
+    const uint64_t first_write_size = 2 * (uint64_t)MIN(sysconf(_SC_PAGESIZE), LMDB_PAGE_MAX);
     AUTO(env_file_close) struct env_file *file = NULL;
     char path[PATH_MAX];
     uint64_t size = 0;
@@ -76,7 +79,7 @@ static bool discard_unfinished_archive(struct store *store)
     (void)snprintf(path, sizeof path, "%s/archive", store->dir);
     return !store->has_watermark && !quarantine_may_have_log(store->env, store->dir) &&
            env_file_open(store->env, path, 0, &file, NULL) == ERR_OK &&
-           env_file_size(file, &size) == ERR_OK && size <= FIRST_WRITE_SIZE &&
+           env_file_size(file, &size) == ERR_OK && size <= first_write_size &&
            env_file_truncate(file, 0) == ERR_OK;
 }
 

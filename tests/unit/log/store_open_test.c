@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <glob.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/auto.h"
 #include "support/store_rig.h"
 #include "unit/unit.h"
 
-enum { PAGE = 4096 };
+#define PAGE MIN(sysconf(_SC_PAGESIZE), 32 << 10)
 
 static void remove_files(const struct store_rig *rig, const char *pattern)
 {
