@@ -119,6 +119,47 @@ TEST_WITH(a_transfer_succeeds_while_the_successor_is_still_flushing, setup, tear
     assert_int_equal(transfer(leader, after(leader)), ERR_OK);
 }
 
+/* Whether the leader steps down for a delay, after a handover in the term `handover_term`. */
+static bool steps_down(struct rig_server *leader, enum health_delay delay, uint64_t handover_term)
+{
+    struct replica *replica = leader->replica;
+
+    replica->monitor.buckets[delay] = (struct health_bucket){UINT32_MAX, .is_degraded = true};
+    replica->handover_term = handover_term;
+    replica->handover_ms = UINT64_MAX;
+    replica_health_tick(replica, env_now_ms(replica->env));
+    replica->monitor.buckets[delay] = (struct health_bucket){0};
+    rig_run_ms(&rig, 20);
+    return !replica_is_leader(replica);
+}
+
+TEST_WITH(a_leader_steps_down_only_after_a_handover_over_a_lossy_link, setup, teardown)
+{
+    struct rig_server *leader = start();
+    const uint64_t term = rig_status(leader).term;
+
+    assert_false(steps_down(leader, HEALTH_JITTER, term - 1));
+    assert_false(steps_down(leader, HEALTH_STALL, term));
+    assert_true(steps_down(leader, HEALTH_JITTER, term));
+}
+
+TEST_WITH(a_leader_stays_if_the_others_cannot_do_without_it, setup, teardown)
+{
+    struct rig_server *leader = start();
+    struct remote *remote = replica_remote(leader->replica, after(leader)->id);
+    const uint64_t term = rig_status(leader).term;
+
+    remote->health.report.is_degraded = true;
+    assert_false(steps_down(leader, HEALTH_JITTER, term));
+    remote->health.report.is_degraded = false;
+    remote->is_disk_full = true;
+    assert_false(steps_down(leader, HEALTH_JITTER, term));
+    remote->is_disk_full = false;
+    rig_isolate(after(leader), true);
+    rig_run_ms(&rig, 5000);
+    assert_false(steps_down(leader, HEALTH_JITTER, term));
+}
+
 TEST_WITH(a_large_entry_crosses_a_long_link_once, setup, teardown)
 {
     struct rig_server *leader = start();
