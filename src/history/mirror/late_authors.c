@@ -184,9 +184,8 @@ static enum err load(struct late_authors *authors, size_t slot, uint64_t period)
     return err;
 }
 
-/* Whether the mirror had all records when it recorded the change. Those in the log may be fewer,
- * and would then name the wrong candidate. */
-static bool has_all_candidates(const struct origin *origin, struct arena *arena)
+/* The candidates that were recorded with the change; NULL if a record seemed to be missing. */
+static const struct doc *find_candidates(const struct origin *origin, struct arena *arena)
 {
     const struct doc unknown = doc_text("unknown");
     const struct doc *candidates;
@@ -194,10 +193,10 @@ static bool has_all_candidates(const struct origin *origin, struct arena *arena)
 
     if (origin->user.size == 0 ||
         doc_msgpack_decode(origin->user, arena, &details, NULL) != ERR_OK) {
-        return false;
+        return NULL;
     }
     candidates = tree_at(&details, "candidates");
-    return tree_count(candidates) > 0 && !tree_has(candidates, &unknown);
+    return tree_count(candidates) > 0 && !tree_has(candidates, &unknown) ? candidates : NULL;
 }
 
 enum err late_authors_find(struct late_authors *authors, const struct past_change *change,
@@ -211,7 +210,7 @@ enum err late_authors_find(struct late_authors *authors, const struct past_chang
     if (authors == NULL || !late_authors_describe(change, arena, &target)) {
         return ERR_OK;
     }
-    target.needs_revision = has_all_candidates(change->origin, arena);
+    target.known = find_candidates(change->origin, arena);
     period = target.writes[target.own].to_ms / LATE_AUTHORS_PERIOD_MS;
     slot = period % LATE_AUTHORS_CACHED;
     if (authors->periods[slot] != period) {

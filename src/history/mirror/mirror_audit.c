@@ -10,7 +10,7 @@
 #include "history/replay/past_scope.h"
 #include "schema/tree.h"
 
-enum { RECORD_MAX = 32 << 10 };
+enum { RECORD_MAX = 32 << 10, MARGIN_MS = 1000, JITTER_MS = 250 };
 
 uint32_t mirror_audit_hash_manager(struct bytes manager)
 {
@@ -211,14 +211,24 @@ void mirror_audit_expire(struct mirror_audit *audit, uint64_t now_ms)
     }
 }
 
+static uint64_t lag_ms(const struct mirror_audit *audit)
+{
+    return audit->late_ms[0] > audit->late_ms[1] ? audit->late_ms[0] : audit->late_ms[1];
+}
+
 uint64_t mirror_audit_delay_ms(const struct mirror_audit *audit)
 {
-    uint64_t late_ms =
-        audit->late_ms[0] > audit->late_ms[1] ? audit->late_ms[0] : audit->late_ms[1];
-    uint64_t delay_ms = (late_ms + MIRROR_AUDIT_DELAY_MARGIN_MS + 999) / 1000 * 1000;
+    uint64_t delay_ms = (lag_ms(audit) + MARGIN_MS + 999) / 1000 * 1000;
 
     if (delay_ms < MIRROR_AUDIT_DELAY_MIN_MS) {
         return MIRROR_AUDIT_DELAY_MIN_MS;
     }
     return delay_ms > MIRROR_AUDIT_DELAY_MAX_MS ? MIRROR_AUDIT_DELAY_MAX_MS : delay_ms;
+}
+
+uint64_t mirror_audit_margin_ms(const struct mirror_audit *audit)
+{
+    const uint64_t delay_ms = mirror_audit_delay_ms(audit), needed_ms = lag_ms(audit) + JITTER_MS;
+
+    return needed_ms + MARGIN_MS < delay_ms ? delay_ms - needed_ms : MARGIN_MS;
 }

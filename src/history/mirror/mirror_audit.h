@@ -30,8 +30,6 @@
 #define MIRROR_AUDIT_NEIGHBOURS_MAX 12 /* On each side of a change. */
 #define MIRROR_AUDIT_WRITES_MAX (2 * MIRROR_AUDIT_NEIGHBOURS_MAX + 1)
 #define MIRROR_AUDIT_CANDIDATES_MAX 8
-#define MIRROR_AUDIT_DELAY_MARGIN_MS                                                               \
-    1000 /* The delay exceeds the lag of events by at least this. */
 #define MIRROR_AUDIT_DELAY_MIN_MS 2000
 #define MIRROR_AUDIT_DELAY_MAX_MS 35000
 /* The delay adapts to the events of the current and the previous period of this length. */
@@ -75,8 +73,10 @@ struct mirror_audit_change {
     /* The change itself at the index `own`, among the adjacent changes of its object. */
     struct mirror_audit_write writes[MIRROR_AUDIT_WRITES_MAX];
     uint32_t count, own;
-    uint32_t pending;    /* The records of this many writes at the end may not have arrived yet. */
-    bool needs_revision; /* Only a record with its revision may explain it. */
+    uint32_t pending; /* The records of this many writes at the end may not have arrived yet. */
+    /* The complete candidates of an earlier search, or NULL. It may have had more records, so an
+     * alignment has no result unless it finds another user. */
+    const struct doc *known;
 };
 
 struct mirror_audit_author {
@@ -114,6 +114,9 @@ void mirror_audit_expire(struct mirror_audit *audit, uint64_t now_ms);
 
 /* How long a change should wait for its audit record, rounded up to whole seconds. */
 uint64_t mirror_audit_delay_ms(const struct mirror_audit *audit);
+
+/* How long before the end of its delay a change can expect its record. */
+uint64_t mirror_audit_margin_ms(const struct mirror_audit *audit);
 
 /* Find the author of the change, and mark its record as matched. The result uses the arena, and is
  * valid until `audit` changes. */

@@ -382,6 +382,18 @@ static struct mirror_audit_author list_candidates(
     return author;
 }
 
+static bool are_known(const struct search *search, uint64_t chosen, struct arena *arena)
+{
+    const struct doc names = list_candidates(search, chosen, true, arena).candidates;
+
+    for (uint32_t i = 0; i < names.count; i++) {
+        if (!tree_has(search->change.known, &names.elements[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static struct mirror_audit_author decide(struct search *search, bool may_name, struct arena *arena)
 {
     const uint64_t rivals = keep_rivals(search);
@@ -391,6 +403,9 @@ static struct mirror_audit_author decide(struct search *search, bool may_name, s
     const uint64_t chosen =
         add_nameless(search, add_concurrent(search, rivals, align_both(search, &is_certain)));
 
+    if (search->change.known != NULL && are_known(search, chosen, arena)) {
+        return (struct mirror_audit_author){0};
+    }
     for (uint32_t i = 0; i < search->count; i++) {
         const struct mirror_audit_record *record = search->records[i];
 
@@ -448,9 +463,6 @@ struct mirror_audit_author mirror_audit_find(
     found = change->is_listed ? NULL : find_revision(&search);
     if (found != NULL) {
         return take_record(&search, found, arena);
-    }
-    if (change->needs_revision) {
-        return (struct mirror_audit_author){0};
     }
     if (own->type == MIRROR_AUDIT_DELETE ||
         (own->type == MIRROR_AUDIT_CREATE && change->is_generated)) {

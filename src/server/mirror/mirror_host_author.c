@@ -261,7 +261,7 @@ static const struct doc *decode_body(const struct mirror_change *change, struct 
 static bool is_pending(const struct mirror_host *host, const struct mirror_change *change)
 {
     return !change->is_listed &&
-           change->due_ms > env_now_ms(host->options.env) + MIRROR_AUDIT_DELAY_MARGIN_MS;
+           change->due_ms > env_now_ms(host->options.env) + mirror_audit_margin_ms(&host->audit);
 }
 
 static void add_later(const struct mirror_host *host, const struct mirror_change *change,

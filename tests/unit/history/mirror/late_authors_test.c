@@ -89,6 +89,8 @@ TEST(a_part_of_the_records_does_not_replace_the_complete_candidates)
     late_authors_init(&authors, &rig.log);
     record_candidates("[eve, unknown]");
     assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 1 1", "eve"));
+    record_candidates("[bob, ann]"); /* The event of eve came late. */
+    assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 1 1", "eve"));
     record_candidates("[eve, ann]");
     assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 1 1", ""));
     assert_true(is_by(&authors, "8 600200 0 0 600000 999 0 1 1", "ann"));

@@ -246,9 +246,11 @@ TEST(the_delay_follows_the_lateness_of_events)
     mirror_audit_init(&audit, seed);
     add(&audit, "a", "change: update, user: ann, revision: 7, time: 1000", 31000);
     assert_int_equal(mirror_audit_delay_ms(&audit), 31000);
+    assert_int_equal(mirror_audit_margin_ms(&audit), 1000);
     add(&audit, "b", "time: 700000", 700000);
     add(&audit, "b", "time: 1400000", 1400000);
     assert_int_equal(mirror_audit_delay_ms(&audit), MIRROR_AUDIT_DELAY_MIN_MS);
+    assert_int_equal(mirror_audit_margin_ms(&audit), 1750);
     assert_null(map_get(&audit.newest, bytes_of_string("/pods/shop/a")));
 }
 
