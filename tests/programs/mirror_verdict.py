@@ -66,6 +66,8 @@ def names_of(who):
 
 def writers_of(before, edits):
     """The users whose edits are visible in the one change that stands for all of `edits`."""
+    if not edits[-1].state:  # A deletion shows nothing of the edits before it.
+        return {edits[-1].user}
     last, previous = {}, before
     for edit in edits:
         last.update({field: edit.user for field in {*previous, *edit.state}
