@@ -4,7 +4,7 @@
 #include "base/trace.h"
 #include "base/try.h"
 
-enum { FIRST_MS = 1000, TICK_MS = 10000, RETRY_MS = 600000 };
+enum { FIRST_MS = 1000, TICK_MS = 10000, RETRY_MS = 600000, WARNING_TICKS = 12 };
 
 static enum err examine(struct past_job *job, const struct past_log *log)
 {
@@ -86,6 +86,18 @@ static void on_examined(struct past_job *job, enum err result)
     }
 }
 
+/* A snapshot must not be replayed from one that may still have a purged value. */
+static bool waits_for_purges(struct expiry_host *host)
+{
+    host->waits = snapshot_writer_host_is_redacted(host->snapshot_writer) ? 0 : host->waits + 1;
+    if (host->waits == WARNING_TICKS) {
+        trace(TRACE_WARNING, "history",
+            "cannot check the snapshots for purged data, so expired entries may remain: "
+            "run `reckon doctor`");
+    }
+    return host->waits > 0;
+}
+
 static void on_timer(void *data)
 {
     struct expiry_host *host = data;
@@ -94,9 +106,8 @@ static void on_timer(void *data)
     replica_status(host->replica, &status);
     host->bounds = store_retention_bounds(host->store);
     host->purges = past_host_purges(host->past_read);
-    host->may_build = host->bounds.is_replayable && !store_is_full(host->store) &&
-                      !status.is_installing &&
-                      snapshot_writer_host_is_redacted(host->snapshot_writer) &&
+    host->may_build = !waits_for_purges(host) && host->bounds.is_replayable &&
+                      !store_is_full(host->store) && !status.is_installing &&
                       !(status.is_fetching_history && status.repair.lacks_history) &&
                       env_now_ms(host->env) >= host->retry_ms;
     host->job = (struct past_job){.name = "expiry", .run = examine, .on_done = on_examined};

@@ -29,6 +29,7 @@ struct expiry_host {
     struct status_history status;
     uint64_t attempted; /* The entry for which a snapshot was last built. */
     uint64_t retry_ms;  /* None is built before this time. */
+    uint64_t waits;     /* Ticks since the snapshots were last known to have no purged data. */
     /* The job's input and output. */
     struct past_job job;
     struct store_archiver_bounds bounds;
