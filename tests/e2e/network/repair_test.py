@@ -40,7 +40,8 @@ cd /proc/sys/net; grep '' """ + " ".join(SYSCTLS)
 # metrics, and the route to Services that a node adds while it has no default route.
 NOISE = [r"^(10\.96\.|fd00:10:96:).* dev reckon0.*", r"^\d+: ", r"@[\w-]+(?=: )",
          r"link/ether (?!0a:5[89])\S+", r"link-netns\w* \S+", r"state \w+",
-         r"\s+elements = \{[^}]*expires[^}]*\}", r"^(fe80|default|multicast|anycast).*",
+         r"\s+elements = \{[^}]*(expires|timeout)[^}]*\}",
+         r"^(fe80|default|multicast|anycast).*",
          r"proto \w+", r"metric \d+", r"scope link", r"src \S+",
          r"qlen \d+", r"(?<=\. )(tcp|th)(?= dport)"]
 
