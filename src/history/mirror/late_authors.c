@@ -195,7 +195,7 @@ static const struct doc *find_candidates(const struct origin *origin, struct are
         doc_msgpack_decode(origin->user, arena, &details, NULL) != ERR_OK) {
         return NULL;
     }
-    candidates = tree_at(&details, "candidates");
+    candidates = tree_at(&details, KEY_OF(Author.candidates));
     return tree_count(candidates) > 0 && !tree_has(candidates, &unknown) ? candidates : NULL;
 }
 

@@ -221,11 +221,13 @@ static void delete_at_the_quota(void)
 }
 
 /* The refused DELETE is repeated before the agent's poll has noticed the restore. */
-static void delete_after_a_restore(void)
+static void delete_at_the_quota_and_after_a_restore(void)
 {
     static const uint64_t incarnation = 7;
-    const uint64_t retry_ms = pod_worker_life(worker)->not_before_ms;
+    uint64_t retry_ms;
 
+    delete_at_the_quota();
+    retry_ms = pod_worker_life(worker)->not_before_ms;
     assert_false(worker->may_be_undeleted);
     rig.read_refusal = rig.propose_refusal = ERR_QUOTA;
     worker->shared.incarnation = &incarnation;
@@ -291,8 +293,7 @@ static void a_worker_carries_a_pod_through_its_life(void **cmocka_state)
     check_secrets(paper);
     look_into(paper, &arena);
     evict(paper);
-    delete_at_the_quota();
-    delete_after_a_restore();
+    delete_at_the_quota_and_after_a_restore();
     pod_worker_vanish(worker);
     posix_world_run_until(&rig.world, &gone, 1);
     assert_int_equal(runtime_paper_sandboxes_count(paper), 0);
