@@ -5,12 +5,12 @@ The two count revisions separately, so the test notes both at moments when the m
 """
 
 import itertools
+import time
 import typing
 
 from tests.coverage.oracle import Wrong, missing, require, same
 from tests.coverage.record import seconds
 from tests.programs.source import Mirror
-from tests.support.polling import wait_for
 
 NAMESPACE = "mirrored"
 MAPS = "/api/v1/namespaces/%s/configmaps" % NAMESPACE
@@ -149,10 +149,10 @@ def run(source, reckon, dice, observe, failures):
         pair.write(MAPS + "/brief", method="DELETE")
         check(compare_stopped)
         mirror.command.remove("--without-secrets")
+        restarted = time.time()
         mirror.start()
         observe(mirror.client)
-        gap = wait_for("the gap is closed", lambda: (
-            last := mirror.client.get("/record/mirror")["gaps"][-1]).get("to") and last)
+        gap = mirror.wait_for_sync(after=restarted)["gaps"][-1]
         for _ in range(3):
             pair.mark(True)
         for route in "history", "diff", "changes":
