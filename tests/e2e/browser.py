@@ -4,6 +4,7 @@
 import base64
 import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -18,6 +19,7 @@ from tests.support.polling import TIMEOUT_S, Timeout, wait_for
 KEYS = {"ArrowUp": "\ue013", "ArrowDown": "\ue015", "Enter": "\ue007", "Escape": "\ue00c",
         "Tab": "\ue004", "End": "\ue010", "Home": "\ue011", "ArrowLeft": "\ue012"}
 BUTTON_DOWN, BUTTON_UP = ({"type": name, "button": 0} for name in ("pointerDown", "pointerUp"))
+TENTATIVE, DAD_FAILED = 0x40, 0x08  # The flags of an IPv6 address.
 FLAGS = ["--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
          "--disable-background-networking", "--disable-component-update", "--hide-scrollbars"]
 # A request fails if its route does not have one of its parameters. A server would only warn.
@@ -38,6 +40,14 @@ CHECK_PARAMETERS = """{
 def missing():
     """Return the required programs that are not installed."""
     return [name for name in ("chromium", "chromedriver") if shutil.which(name) is None]
+
+
+def has_tentative_address():
+    """Whether the kernel is still checking a new link-local address for duplicates."""
+    table = pathlib.Path("/proc/net/if_inet6")
+    rows = [line.split() for line in table.read_text().splitlines()] if table.exists() else []
+    return any(row[0].startswith("fe80") and int(row[4], 16) & (TENTATIVE | DAD_FAILED) == TENTATIVE
+               for row in rows)
 
 
 class Browser:
@@ -112,6 +122,8 @@ class Browser:
             {"name": "prefers-color-scheme", "value": "dark" if self.is_dark else "light"}])
 
     def open(self, url):
+        # Chromium aborts its requests when an address appears, even those to the loopback address.
+        wait_for("no address is about to appear", lambda: not has_tentative_address())
         self.ask("POST", "/url", {"url": url})
 
     def run(self, script, *args):
@@ -134,7 +146,7 @@ class Browser:
             return wait_for("%s %s" % (script, args), lambda: self.run(every_frame, *args),
                             retry_on=(), pause=lambda _seconds: None)
         except Timeout as timeout:
-            raise Timeout("%s\n%s" % (timeout, self.text())) from None
+            raise Timeout("\n".join([str(timeout), self.text(), *self.complaints()])) from None
 
     def text(self):
         return self.run("return document.body.innerText")
