@@ -63,7 +63,7 @@ def history(server: Server) -> Iterator[Case]:
 
 
 def event_create(server: Server) -> Case:
-    """An Event as a kubelet reports it."""
+    """An Event as a kubelet reports it. The controllers may get it a second later."""
     return Case("Event create", send(server, "POST", "/api/v1/namespaces/default/events", {
         "apiVersion": "v1", "kind": "Event", "metadata": {"name": "web.18" + objects.ROUND},
         "involvedObject": {"apiVersion": "v1", "kind": "Pod", "namespace": "default", "name": "web",
@@ -73,7 +73,7 @@ def event_create(server: Server) -> Case:
         "message": 'Container image "%s" already present on machine' % objects.IMAGE,
         "source": {"component": "kubelet", "host": "node1"}, "reportingComponent": "kubelet",
         "reportingInstance": "node1", "firstTimestamp": objects.TIME,
-        "lastTimestamp": objects.TIME}))
+        "lastTimestamp": objects.TIME}), required=WRITE[:2], optional=WRITE[2:])
 
 
 def watch_event(server: Server) -> Iterator[Case]:
