@@ -14,6 +14,7 @@ from tests.programs.source import Mirror
 
 NAMESPACE = "mirrored"
 MAPS = "/api/v1/namespaces/%s/configmaps" % NAMESPACE
+ACCOUNTS = "/api/v1/namespaces/%s/serviceaccounts" % NAMESPACE
 NO_SECRETS = "may lack the Secrets of its source before"
 ONE_MAP = {"type": "configmaps", "namespace": NAMESPACE, "name": "a"}
 SCOPE = "type=configmaps&namespace=" + NAMESPACE
@@ -138,6 +139,8 @@ def run(source, reckon, dice, observe, failures):
         pair = Pair(source, mirror, dice)
         mirror.wait_for_sync()
         pair.write("/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
+        for path in MAPS + "/kube-root-ca.crt", ACCOUNTS + "/default":
+            mirror.wait("it has what the controllers create", path)
         for name in "abc":
             pair.write(MAPS, {"metadata": {"name": name}})
         pair.mark(False)
