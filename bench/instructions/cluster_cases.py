@@ -112,7 +112,6 @@ def rollout(server: Server, name: str, namespace: str, pods: int) -> Iterator[Ca
             server.settle()
 
         roll_out("first", 2)
-        # The number of connections to a webhook depends on timing.
         yield Case(name, lambda number: roll_out("web%d" % number, pods),
                    optional=("run_evaluation",),
                    warm_up=0, rounds=1, units=pods)
