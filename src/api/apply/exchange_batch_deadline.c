@@ -128,7 +128,7 @@ bool exchange_batch_add_deadline(struct exchange *exchange)
     if (!exchange_batch_check_limits(exchange) || !check_reversible(exchange)) {
         return false;
     }
-    tree_set_some(tree, &metadata, "name", writing_name(writing, bytes_of_string("apply-")));
+    tree_set_some(tree, &metadata, "name", rollback_deadline_new_name(writing));
     SET_FIELD(tree, &metadata, ObjectMeta.creationTimestamp, doc_string(writing->now));
     SET_FIELD(tree, &status, RollbackDeadlineStatus.phase, doc_text("Pending"));
     SET_FIELD(tree, &deadline.doc, RollbackDeadline.metadata, metadata);

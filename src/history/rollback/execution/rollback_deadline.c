@@ -339,6 +339,18 @@ static const char *event_reason(const struct rollback_deadline *deadline)
                : NULL;
 }
 
+struct bytes rollback_deadline_new_name(struct writing *writing)
+{
+    enum { ATTEMPTS_MAX = 8 };
+    struct object_key key;
+    unsigned attempts = 0;
+
+    do {
+        key = rollback_deadline_key(writing_name(writing, bytes_of_string("apply-")));
+    } while (++attempts < ATTEMPTS_MAX && view_get(writing->source.view, &key) != NULL);
+    return key.name;
+}
+
 enum err rollback_deadline_write(struct rollback_deadline *deadline, struct writing *writing)
 {
     const char *reason;
