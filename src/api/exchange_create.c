@@ -21,6 +21,7 @@ static void on_written(struct exchange *exchange)
     const struct core_write *write = &exchange->write;
     bool is_taken =
         write->is_committed && (write->result == ERR_EXISTS || write->result == ERR_CONFLICT);
+    bool may_be_generated = answer_text_at(&exchange->doc, "metadata", "generateName").size > 0;
 
     if (write->result == ERR_OK) {
         if (exchange_set_revision(exchange)) {
@@ -29,7 +30,8 @@ static void on_written(struct exchange *exchange)
     } else if ((write->result == ERR_STALE ||
                    /* A quota or a reservation that the command also writes was deleted. */
                    (write->is_committed && write->result == ERR_NOT_FOUND) ||
-                   (is_taken && (exchange->route.verb != ROUTE_CREATE || exchange->is_joint))) &&
+                   (is_taken && (exchange->route.verb != ROUTE_CREATE || exchange->is_joint ||
+                                    may_be_generated))) &&
                exchange_try_again(exchange)) {
         return; /* What there was none of is there now, or what came with it went to another. */
     } else if (is_taken) {

@@ -218,7 +218,7 @@ static enum err begin_object(struct writing *writing, const struct schema_kind *
         metadata.generation = GET_INT(from, ObjectMeta.generation);
     }
     if (metadata.name.size == 0 && prefix.size > 0) {
-        metadata.name = writing_name(writing, prefix);
+        metadata.name = writing_free_name(writing, kind, metadata.namespace, prefix);
     }
     TRY(err);
     if (metadata.namespace.size > 0) {

@@ -164,6 +164,10 @@ MUST_USE enum err writing_add(struct writing *writing, const struct operation *o
 /* Return `prefix` plus five random characters, as Kubernetes does for generateName. */
 struct bytes writing_name(struct writing *writing, struct bytes prefix);
 
+/* The same for a new object. Like Kubernetes, it tries up to 8 names until one is not taken. */
+struct bytes writing_free_name(struct writing *writing, const struct schema_kind *kind,
+    struct bytes namespace, struct bytes prefix);
+
 /* -- The command ------------------------------------------------------------------------------- */
 
 /* Append the command's body: salt, operations and guards. Appends nothing if there are no

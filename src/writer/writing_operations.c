@@ -16,6 +16,7 @@
 enum {
     SUFFIX_SIZE = 5,
     GENERATED_MAX = 58, /* Bytes kept of generateName. */
+    NAME_ATTEMPTS_MAX = 8,
     CAPACITY_MIN = 4,
     USUAL_BODY_SIZE = 4096,
     RECENT_MAX = 16 /* How many recent guards are searched for a duplicate. */
@@ -34,6 +35,20 @@ struct bytes writing_name(struct writing *writing, struct bytes prefix)
     suffix[SUFFIX_SIZE] = '\0';
     prefix.size = prefix.size < GENERATED_MAX ? prefix.size : GENERATED_MAX;
     return text_format(writing->source.arena, "%.*s%s", TEXT_OF(prefix), suffix);
+}
+
+struct bytes writing_free_name(struct writing *writing, const struct schema_kind *kind,
+    struct bytes namespace, struct bytes prefix)
+{
+    struct object_key key = {.group = bytes_of_string(kind->stored_group),
+        .resource = bytes_of_string(kind->plural),
+        .namespace = namespace};
+    unsigned attempts = 0;
+
+    do {
+        key.name = writing_name(writing, prefix);
+    } while (++attempts < NAME_ATTEMPTS_MAX && view_get(writing->source.view, &key) != NULL);
+    return key.name;
 }
 
 enum err writing_add(struct writing *writing, const struct operation *operation)

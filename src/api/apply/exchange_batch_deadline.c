@@ -128,7 +128,9 @@ bool exchange_batch_add_deadline(struct exchange *exchange)
     if (!exchange_batch_check_limits(exchange) || !check_reversible(exchange)) {
         return false;
     }
-    tree_set_some(tree, &metadata, "name", rollback_deadline_new_name(writing));
+    tree_set_some(tree, &metadata, "name",
+        writing_free_name(writing, builtin_kind(KIND_ROLLBACK_DEADLINE), bytes_of(NULL, 0),
+            bytes_of_string("apply-")));
     SET_FIELD(tree, &metadata, ObjectMeta.creationTimestamp, doc_string(writing->now));
     SET_FIELD(tree, &status, RollbackDeadlineStatus.phase, doc_text("Pending"));
     SET_FIELD(tree, &deadline.doc, RollbackDeadline.metadata, metadata);

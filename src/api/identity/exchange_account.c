@@ -83,7 +83,7 @@ static struct bytes resolve_name(struct exchange *exchange, struct writing *writ
     struct bytes prefix = GET_TEXT(&exchange->doc, Secret.metadata.generateName);
 
     if (name.size == 0 && prefix.size > 0) {
-        name = writing_name(writing, prefix);
+        name = writing_free_name(writing, exchange->route.kind, exchange->route.namespace, prefix);
         answer_set_deep(&writing->tree, &exchange->doc, "metadata", "name", doc_string(name));
     }
     return name;

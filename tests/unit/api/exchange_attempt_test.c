@@ -103,6 +103,22 @@ TEST_WITH(an_update_with_a_resource_version_is_not_retried, setup, teardown)
     assert_int_equal(rig.writes, writes);
 }
 
+/* A concurrent request has taken the name. */
+TEST_WITH(only_a_create_with_a_generated_name_is_retried, setup, teardown)
+{
+    struct api_answer answer;
+
+    rig.rivals = 1;
+    answer = ask("POST", MAPS, "", "{\"metadata\":{\"generateName\":\"b-\"}}", 201);
+    api_answer_deinit(&answer);
+    rig.rivals = 1;
+    answer = ask("POST", MAPS, "", "{\"metadata\":{\"name\":\"b\"}}", 409);
+    api_answer_deinit(&answer);
+    answer = ask("POST", MAPS, "", "{\"metadata\":{\"name\":\"a\",\"generateName\":\"b-\"}}", 409);
+    assert_true(text_is(api_answer_text(&answer, "reason"), "AlreadyExists"));
+    api_answer_deinit(&answer);
+}
+
 /* The virtual time that a patch takes if it loses `conflicts` races. */
 static uint64_t patch_ms(const char *path, unsigned conflicts)
 {

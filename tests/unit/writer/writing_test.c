@@ -97,6 +97,44 @@ TEST_WITH(a_new_object_is_complete, setup, teardown)
     assert_null(doc_lookup(&one.object, "metadata.managedFields"));
 }
 
+/* Yields the suffixes bbbbb, ccccc and so on. */
+static void fill_with_count(void *data, void *base, size_t size)
+{
+    memset(base, (*(int *)data)++, size);
+}
+
+static const char *generated_name(void)
+{
+    int draws = 0;
+
+    assert_int_equal(
+        create(KIND_CONFIG_MAP, "{metadata: {name: m, generateName: m-, namespace: default}}"),
+        ERR_OK);
+    begin();
+    one.writing.source.on_chance_wanted = fill_with_count;
+    one.writing.source.data = &draws;
+    assert_true(doc_object_remove(tree_member(&one.object, "metadata"), bytes_of_string("name")));
+    assert_int_equal(
+        writing_create(&one.writing, builtin_kind(KIND_CONFIG_MAP), &one.object), ERR_OK);
+    return text("metadata.name");
+}
+
+/* The limit is maxNameGenerationCreateAttempts of Kubernetes. */
+TEST_WITH(up_to_eight_generated_names_are_tried, setup, teardown)
+{
+    char name[16], yaml[96];
+
+    for (const char *letter = "bcdfghjk"; *letter != '\0'; letter++) {
+        (void)snprintf(
+            name, sizeof name, "m-%c%c%c%c%c", *letter, *letter, *letter, *letter, *letter);
+        assert_string_equal(generated_name(), name);
+        (void)snprintf(yaml, sizeof yaml,
+            "{apiVersion: v1, kind: ConfigMap, metadata: {name: %s, namespace: default}}", name);
+        crew_rig_put(&rig, yaml);
+    }
+    assert_string_equal(generated_name(), "m-kkkkk");
+}
+
 TEST_WITH(a_restored_object_keeps_its_identity, setup, teardown)
 {
     static const uint8_t uid[OBJECT_UID_SIZE] = {0x11};

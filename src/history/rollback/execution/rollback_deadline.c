@@ -242,8 +242,8 @@ static enum err put_event(const struct rollback_deadline *deadline, struct writi
 
     /* Use a random name, so that nobody can block this write by creating the Event first. */
     tree_set_some(tree, &metadata, "name",
-        writing_name(
-            writing, text_format(tree->arena, "%.*s.", TEXT_OF(GET_TEXT(from, ObjectMeta.name)))));
+        writing_free_name(writing, builtin_kind(KIND_EVENT), namespace,
+            text_format(tree->arena, "%.*s.", TEXT_OF(GET_TEXT(from, ObjectMeta.name)))));
     SET_FIELD(tree, &metadata, ObjectMeta.namespace, doc_string(namespace));
     SET_FIELD(tree, &metadata, ObjectMeta.creationTimestamp, now);
     SET_FIELD(tree, &involved, ObjectReference.apiVersion, doc_text("reckon.dev/v1"));
@@ -337,18 +337,6 @@ static const char *event_reason(const struct rollback_deadline *deadline)
                    object_peek_int(deadline->object, "status", "failedAttempts") == 0
                ? "RollbackFailed"
                : NULL;
-}
-
-struct bytes rollback_deadline_new_name(struct writing *writing)
-{
-    enum { ATTEMPTS_MAX = 8 };
-    struct object_key key;
-    unsigned attempts = 0;
-
-    do {
-        key = rollback_deadline_key(writing_name(writing, bytes_of_string("apply-")));
-    } while (++attempts < ATTEMPTS_MAX && view_get(writing->source.view, &key) != NULL);
-    return key.name;
 }
 
 enum err rollback_deadline_write(struct rollback_deadline *deadline, struct writing *writing)

@@ -47,9 +47,6 @@ struct rollback_deadline {
 struct object_key rollback_deadline_key(struct bytes name);
 void rollback_deadline_list(const struct view *view, struct view_list *out_list);
 
-/* A random name for a new deadline. It is drawn again, up to 8 times, if it is taken. */
-struct bytes rollback_deadline_new_name(struct writing *writing);
-
 /* Convert between an object key and an element of spec.objects or spec.workloads. */
 struct object_key rollback_deadline_read_key(const struct doc *reference);
 struct doc rollback_deadline_reference(struct tree *tree, const struct object_key *key);

@@ -76,9 +76,10 @@ static void restore_identity(
 
     (void)uuid_read(GET_TEXT(from, ObjectMeta.uid), uid);
     if (metadata.name.size == 0 && prefix.size > 0) {
-        metadata.name = bytes_are_equal(prefix, GET_TEXT(from, ObjectMeta.generateName))
-                            ? GET_TEXT(from, ObjectMeta.name)
-                            : writing_name(writing, prefix);
+        metadata.name =
+            bytes_are_equal(prefix, GET_TEXT(from, ObjectMeta.generateName))
+                ? GET_TEXT(from, ObjectMeta.name)
+                : writing_free_name(writing, admission->kind, metadata.namespace, prefix);
     }
     metadata_set(&writing->tree, object, &metadata);
     if (schema_subresource_find(admission->kind, bytes_of_string("status")) == NULL) {

@@ -66,33 +66,6 @@ static enum rollback_deadline_action step(int64_t seconds, const char *failure)
     return action;
 }
 
-/* Each value comes twice. */
-static void fill_with_count(void *data, void *base, size_t size)
-{
-    memset(base, (*(int *)data)++ / 2, size);
-}
-
-/* Store a deadline under a new name, and expect that name. */
-static void add_named(int *draws, const char *expected)
-{
-    AUTO(view_release) struct view *view = state_view(rollback_rig.api.state);
-    AUTO(buffer_deinit) struct buffer body = {.size_max = 1 << 16};
-    static const uint8_t uid[OBJECT_UID_SIZE] = {1};
-    struct operation put = {.kind = OPERATION_PUT, .uid = uid};
-    struct writing writing;
-
-    writing_init(&writing, &(struct writing_source){.view = view,
-                               .arena = &rollback_rig.arena,
-                               .on_chance_wanted = fill_with_count,
-                               .data = draws});
-    put.key = rollback_deadline_key(rollback_deadline_new_name(&writing));
-    assert_true(text_is(put.key.name, expected));
-    put.payload = object_body(the_deadline());
-    assert_int_equal(writing_add(&writing, &put), ERR_OK);
-    assert_int_equal(writing_encode(&writing, &body), ERR_OK);
-    api_rig_apply(&rollback_rig.api, buffer_bytes(&body));
-}
-
 static bool has_phase(const char *phase)
 {
     return text_is(object_peek_text(the_deadline(), "status", "phase"), phase);
@@ -216,14 +189,4 @@ TEST_WITH(ended_deadlines_count_too, rollback_rig_setup, rollback_rig_teardown)
     }
     apply_config_map("shop", 1000, 403);
     assert_true(rollback_rig_says("has 0 pending and 1000 ended"));
-}
-
-TEST_WITH(a_taken_name_is_drawn_again, rollback_rig_setup, rollback_rig_teardown)
-{
-    int draws = 0;
-
-    apply(POD ",\"confirmWithinSeconds\":100");
-    add_named(&draws, "apply-bbbbb");
-    draws = 0;
-    add_named(&draws, "apply-ccccc");
 }
