@@ -437,8 +437,11 @@ static void sweep_waiting(struct api_client *client)
         next = link->next;
         if (now_ms >= request->deadline_ms || is_outdated(client, request)) {
             list_remove(link);
-            answer_failure(client, request, ERR_TIMEOUT,
-                is_outdated(client, request) ? OUTDATED_TEXT : "no server could be reached");
+            if (is_outdated(client, request)) {
+                answer_failure(client, request, ERR_UNAVAILABLE, OUTDATED_TEXT);
+            } else {
+                answer_failure(client, request, ERR_TIMEOUT, "no server could be reached");
+            }
             next = client->waiting.next; /* The callback may have changed the list. */
         }
     }

@@ -47,6 +47,7 @@ static void on_answered(void *data, const struct api_outcome *outcome)
 {
     struct answer *answer = data;
 
+    assert_int_not_equal(outcome->result, ERR_TIMEOUT);
     answer->count++;
     answer->code = outcome->code;
     answer->names_recovery = strstr(outcome->text, "was recovered") != NULL;
