@@ -25,7 +25,15 @@ set(counting "_growth$")
 string(JOIN "|" separate ${counting} "/(unpack_linux|dns_holder_linux|up_host_linux)$"
     "^agent/confinement/child(_service)?_linux$"
     "^(security/jwt_faults|agent/network/conntrack_linux|agent/volumes/volume_disk_linux_race)$"
-    "^(agent/runtime/watch_linux|agent/shutdown/node_shutdown|base/compression)$")
+    "^(agent/runtime/watch_linux|agent/shutdown/node_shutdown|base/compression)$"
+    "^server/(history/snapshot_writer_host|repair/backup_rebuilder)$")
+# The functions that such a test replaces with WRAP().
+set(wraps_controllers/roster_growth
+    object_map_get object_map_next object_doc_of reactor_touch reconcile_run)
+set(wraps_server/history/snapshot_writer_host
+    past_host_tick snapshot_redactor_draft snapshot_writer_fill)
+set(wraps_server/repair/backup_rebuilder backup_shipper_timeline replica_is_alone
+    scrubber_check_snapshot server_events_add snapshot_store_first snapshot_writer_host_is_redacted)
 # Randomized tests that have passed with many seeds, and take the commit's. The others take it only
 # under ./check --long.
 string(JOIN "|" any_seed "^base/(heap|doc_json_property)$" "^state/(state|image|index|occupancy)$"
@@ -82,11 +90,9 @@ function(unit_program target name)
     if(name MATCHES "^schema/|${counting}")
         target_link_options(${target} PRIVATE -Wl,--wrap=memcmp -Wl,--undefined=__wrap_memcmp)
     endif()
-    if(name STREQUAL "controllers/roster_growth")
-        foreach(counted object_map_get object_map_next object_doc_of reactor_touch reconcile_run)
-            target_link_options(${target} PRIVATE -Wl,--wrap=${counted})
-        endforeach()
-    endif()
+    foreach(wrapped IN LISTS wraps_${name})
+        target_link_options(${target} PRIVATE -Wl,--wrap=${wrapped})
+    endforeach()
     if(name MATCHES "^(cli|server)/" AND NOT RECKON_SANITIZE STREQUAL "thread")
         add_dependencies(${target} reckon) # Some of these tests start it, but no threaded one.
     endif()

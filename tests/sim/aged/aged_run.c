@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "base/auto.h"
+#include "base/trace.h"
 #include "base/try.h"
 #include "history/replay/snapshots/snapshot_store.h"
 #include "log/archive_lmdb_read.h"
@@ -391,14 +392,12 @@ static void history_survives_maintenance(void **cmocka_state)
     aged_close(&aged);
 }
 
-/* Server 0 fails to read the log for redactions, and would try again only after a minute. Its
- * oldest snapshot is the latest of the three, so it also fetches an older one. */
-static void a_purge_reaches_the_oldest_snapshot_after_a_failure(void **cmocka_state)
+/* An entry is damaged on the first `servers`, which then fail to read the log for redactions. */
+static void open_with_failed_redaction(int servers)
 {
     uint64_t index;
     unsigned old;
 
-    (void)cmocka_state;
     aged_open(&aged, 1, is_verbose);
     aged_run(&aged, 5);
     aged_write(&aged, 1024);
@@ -407,8 +406,18 @@ static void a_purge_reaches_the_oldest_snapshot_after_a_failure(void **cmocka_st
     index = write_group();
     aged_purge(&aged, old);
     aged_run(&aged, 5);
-    assert_int_equal(aged_with_log(&aged, 0, damage_entry, &index), ERR_OK);
-    snapshot_writer_host_invalidate(server_at(0)->record.snapshot_writer);
+    for (int i = 0; i < servers; i++) {
+        assert_int_equal(aged_with_log(&aged, i, damage_entry, &index), ERR_OK);
+        snapshot_writer_host_invalidate(server_at(i)->record.snapshot_writer);
+    }
+}
+
+/* Server 0 would try again only after a minute. Its oldest snapshot is the latest of the three, so
+ * it also fetches an older one. */
+static void a_purge_reaches_the_oldest_snapshot_after_a_failure(void **cmocka_state)
+{
+    (void)cmocka_state;
+    open_with_failed_redaction(1);
     aged_run(&aged, 12);
     assert_false(server_at(0)->record.expiry.may_build); /* It would replay the oldest snapshot. */
     await_scrub(0);
@@ -420,10 +429,32 @@ static void a_purge_reaches_the_oldest_snapshot_after_a_failure(void **cmocka_st
     aged_close(&aged);
 }
 
+static void count_expiry_warning(void *data, enum trace_level level, const char *line)
+{
+    *(unsigned *)data +=
+        level == TRACE_WARNING && strstr(line, "cannot check the snapshots") != NULL;
+}
+
+static void each_server_warns_once_while_retention_cannot_check_for_purges(void **cmocka_state)
+{
+    unsigned warnings = 0;
+
+    (void)cmocka_state;
+    open_with_failed_redaction(AGED_SERVERS);
+    trace_set_sink(count_expiry_warning, &warnings);
+    trace_set_level(TRACE_WARNING);
+    aged_run(&aged, 100);
+    assert_int_equal(warnings, 0);
+    aged_run(&aged, 200);
+    assert_int_equal(warnings, AGED_SERVERS);
+    aged_close(&aged);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(history_survives_maintenance),
-        cmocka_unit_test(a_purge_reaches_the_oldest_snapshot_after_a_failure)};
+        cmocka_unit_test(a_purge_reaches_the_oldest_snapshot_after_a_failure),
+        cmocka_unit_test(each_server_warns_once_while_retention_cannot_check_for_purges)};
 
     seed = dice_start("aged", argc > 1 ? strtoul(argv[1], NULL, 10) : seed).state;
     steps_count = argc > 2 ? strtoul(argv[2], NULL, 10) : KINDS;

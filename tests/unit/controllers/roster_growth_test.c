@@ -11,6 +11,7 @@
 #include "controllers/roster.h"
 #include "state/object_doc.h"
 #include "support/crew_rig.h"
+#include "support/unit/wrap.h"
 #include "unit/unit.h"
 
 enum { N = 8, LARGE = 10 * N, YAML_MAX = 2048 };
@@ -217,11 +218,6 @@ enum { ROWS = sizeof rows / sizeof rows[0] };
 
 static uint64_t work;
 static const struct reactor *expected; /* Until it has reconciled. */
-
-#define WRAP(type, name, ...)                                                                      \
-    type __real_##name(__VA_ARGS__);                                                               \
-    type __wrap_##name(__VA_ARGS__);                                                               \
-    type __wrap_##name(__VA_ARGS__)
 
 WRAP(struct object *, object_map_get, const struct object_map *map, struct bytes key)
 {
