@@ -21,7 +21,6 @@ static void on_written(struct exchange *exchange)
     const struct core_write *write = &exchange->write;
     bool is_taken =
         write->is_committed && (write->result == ERR_EXISTS || write->result == ERR_CONFLICT);
-    bool may_be_generated = answer_text_at(&exchange->doc, "metadata", "generateName").size > 0;
 
     if (write->result == ERR_OK) {
         if (exchange_set_revision(exchange)) {
@@ -31,7 +30,7 @@ static void on_written(struct exchange *exchange)
                    /* A quota or a reservation that the command also writes was deleted. */
                    (write->is_committed && write->result == ERR_NOT_FOUND) ||
                    (is_taken && (exchange->route.verb != ROUTE_CREATE || exchange->is_joint ||
-                                    may_be_generated))) &&
+                                    exchange->has_generated_name))) &&
                exchange_try_again(exchange)) {
         return; /* What there was none of is there now, or what came with it went to another. */
     } else if (is_taken) {
@@ -61,6 +60,7 @@ static void on_state_read(struct exchange *exchange)
     struct writing writing;
     enum err err;
 
+    exchange->has_generated_name = name_of(exchange).size == 0;
     if (!exchange_begin_writing(exchange, &writing) || !exchange_begin_signing(exchange) ||
         !exchange_check_config_source(exchange, NULL) ||
         !exchange_fill_account_secret(exchange, &writing)) {

@@ -109,10 +109,11 @@ struct exchange {
     struct exchange_webhooks webhooks;
     struct admission_report admission; /* Of this attempt. */
     bool is_admitted;                  /* This attempt has passed exchange_admit(). */
-    bool is_joint;         /* The command writes more than the object that was asked for. */
-    struct doc doc;        /* What is being written. */
-    struct doc asked;      /* Of what a subresource took a part; null: of nothing. */
-    struct doc duplicates; /* Keys that occurred twice in the body (doc_builder.h). */
+    bool is_joint;           /* The command writes more than the object that was asked for. */
+    bool has_generated_name; /* The object to create came without a name. */
+    struct doc doc;          /* What is being written. */
+    struct doc asked;        /* Of what a subresource took a part; null: of nothing. */
+    struct doc duplicates;   /* Keys that occurred twice in the body (doc_builder.h). */
     struct exchange_patch patch;
     uint8_t uid[OBJECT_UID_SIZE];
     unsigned success_code;

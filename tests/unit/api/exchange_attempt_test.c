@@ -114,7 +114,8 @@ TEST_WITH(only_a_create_with_a_generated_name_is_retried, setup, teardown)
     rig.rivals = 1;
     answer = ask("POST", MAPS, "", "{\"metadata\":{\"name\":\"b\"}}", 409);
     api_answer_deinit(&answer);
-    answer = ask("POST", MAPS, "", "{\"metadata\":{\"name\":\"a\",\"generateName\":\"b-\"}}", 409);
+    rig.rivals = 1;
+    answer = ask("POST", MAPS, "", "{\"metadata\":{\"name\":\"b\",\"generateName\":\"b-\"}}", 409);
     assert_true(text_is(api_answer_text(&answer, "reason"), "AlreadyExists"));
     api_answer_deinit(&answer);
 }
