@@ -94,6 +94,7 @@ static void without_a_majority_the_reason_is_told(void **cmocka_state)
     (void)cmocka_state;
     reckon_rig_start_cluster(&rig, 2);
     (void)reckon_rig_stop(&rig, 2, SIGKILL);
+    reckon_rig_wait(&rig, "\"leader\":0", "status", "--json", DATA, NULL);
     assert_int_equal(reckon_rig_run(&rig, "object", "put", "/a/b/c", "--timeout", "1", DATA, NULL),
         EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.err, "no leader is known"));
