@@ -305,7 +305,8 @@ def why(oracle, parameters, end, user=None):
             require(step.get("end") == true.get("end") or (
                 step.get("end") == "kept" and "retention" in oracle.required | oracle.allowed),
                 "the chain ends for the true reason", step)
-        require(not is_cut or not kept or got["steps"][-1]["end"] == "kept", "it ends at the edge")
+        ends = [step.get("end") for step in got["steps"]]  # With all causes, there are several.
+        require(not is_cut or not kept or (ends[-1] and "kept" in ends), "it ends at the edge", got)
     oracle.check_coverage(got, want)
 
 

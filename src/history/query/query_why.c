@@ -20,17 +20,22 @@
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
 
-enum { SCRATCH_MAX = 256 << 20, NO_STEP = -1 };
+enum { SCRATCH_MAX = 256 << 20 };
 
 /* A change that is queued to become a step of the chain. */
 struct target {
     struct object_key_bytes key;
-    uint64_t index; /* The change's entry; 0 selects the newest change up to `to`. */
-    uint64_t to;    /* A revision; 0: the latest. */
-    int from;       /* Index of the step that led here, or NO_STEP. */
+    uint64_t index;  /* The change's entry; 0 selects the newest change up to `to`. */
+    uint64_t to;     /* A revision; 0: the latest. */
+    const char *end; /* Why the change was not found; NULL if it was. */
     /* The cause was inferred, not recorded: look for the last change to metadata.generation. */
     bool is_inferred;
     bool is_deletion; /* Look for the change that made the object terminating. */
+};
+
+/* A step and one of its causes, by their positions. Several steps can have the same cause. */
+struct cause_link {
+    uint16_t step, target;
 };
 
 struct causal_chain {
@@ -40,6 +45,8 @@ struct causal_chain {
     struct arena scratch;
     struct target *targets; /* A queue; the targets before `next` are done. */
     uint32_t count, next;
+    struct cause_link *links;
+    uint32_t links_count;
     struct doc steps;
     uint64_t index; /* The entry being searched for; 0: any. */
     bool is_inferred;
@@ -117,16 +124,29 @@ static bool look_up(const struct history_query *history_query, struct lookup *lo
 
 /* -- Following causes -------------------------------------------------------------------------- */
 
+static uint32_t links_max(const struct history_query *history_query)
+{
+    return QUERY_WHY_MAX * (history_query->flags & QUERY_ALL ? ENTRY_CAUSES_MAX : 1);
+}
+
+/* Make `target` a cause of the step that is being added, and queue it unless its entry already is.
+ */
 static void add_target(struct causal_chain *chain, const struct target *target)
 {
-    for (uint32_t i = 0; i < chain->count; i++) {
-        if (target->index != 0 && chain->targets[i].index == target->index) {
-            return; /* This entry is already queued. */
-        }
+    uint32_t i = 0;
+
+    while (i < chain->count && (target->index == 0 || chain->targets[i].index != target->index)) {
+        i++;
     }
-    if (chain->count < QUERY_WHY_MAX) {
+    if (i == QUERY_WHY_MAX) {
+        return;
+    }
+    if (i == chain->count) {
         chain->targets[chain->count++] = *target;
     }
+    CHECK(chain->links_count < links_max(chain->history_query));
+    chain->links[chain->links_count++] =
+        (struct cause_link){.step = (uint16_t)chain->steps.count, .target = (uint16_t)i};
 }
 
 static struct object_key_bytes key_of(const struct past_change *change)
@@ -267,7 +287,7 @@ static const char *follow(
     const struct causes *causes = &change->header->causes;
     const struct origin *origin = change->origin;
     uint32_t trigger = origin != NULL && origin->has_look ? origin->look.trigger : 0;
-    struct target target = {.from = (int)chain->steps.count, .to = change->revision - 1};
+    struct target target = {.to = change->revision - 1};
     bool is_all = chain->history_query->flags & QUERY_ALL;
     uint32_t newest = causes->count;
     bool has_causes = false;
@@ -381,11 +401,10 @@ static const char *explain_end(
     return lookup->is_purged ? "erased" : "unrecorded";
 }
 
-/* Process the next target. If it is not retained or not visible, the step that led to it ends the
- * chain. */
+/* Turn the next target into a step, or record why that is not possible. */
 static enum err visit_target(struct causal_chain *chain)
 {
-    const struct target *target = &chain->targets[chain->next++];
+    struct target *target = &chain->targets[chain->next++];
     struct lookup lookup = {.index = target->index, .preferred = &target->key};
     struct past_walk walk = {.scope = {.key = object_key_bytes_of(&target->key)},
         .to = target->to,
@@ -422,12 +441,22 @@ static enum err visit_target(struct causal_chain *chain)
     if (chain->is_found) {
         return ERR_OK;
     }
-    if (target->from != NO_STEP && chain->tree->err == ERR_OK) {
-        CHECK((uint32_t)target->from < chain->steps.count);
-        SET_FIELD(chain->tree, &chain->steps.elements[target->from], WhyStep.end,
-            doc_text(explain_end(chain, target, &lookup)));
-    }
+    target->end = explain_end(chain, target, &lookup);
     return err == ERR_GONE || err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* The chain ends at every step that has a cause which was not found. */
+static void mark_ends(struct causal_chain *chain)
+{
+    for (uint32_t i = 0; i < chain->links_count; i++) {
+        const struct cause_link *link = &chain->links[i];
+        const char *end = chain->targets[link->target].end;
+
+        CHECK(link->step < chain->steps.count);
+        if (end != NULL) {
+            SET_FIELD(chain->tree, &chain->steps.elements[link->step], WhyStep.end, doc_text(end));
+        }
+    }
 }
 
 static int64_t entry_of(const struct doc *step)
@@ -477,7 +506,7 @@ enum err query_why_run_cached(const struct history_query *history_query,
     struct tree tree = {.arena = arena};
     struct causal_chain chain = {
         .history_query = history_query, .cache = cache, .tree = &tree, .steps = doc_array()};
-    struct target first = {.key.size = (uint16_t)key.size, .to = to, .from = NO_STEP};
+    struct target first = {.key.size = (uint16_t)key.size, .to = to};
     struct doc answer = doc_object();
     enum err err = ERR_OK;
 
@@ -487,18 +516,21 @@ enum err query_why_run_cached(const struct history_query *history_query,
     memcpy(first.key.base, key.base, key.size);
     arena_init(&chain.scratch, SCRATCH_MAX);
     chain.targets = arena_alloc_array(arena, QUERY_WHY_MAX, sizeof *chain.targets);
-    if (chain.targets == NULL) {
+    chain.links = arena_alloc_array(arena, links_max(history_query), sizeof *chain.links);
+    if (chain.targets == NULL || chain.links == NULL) {
         return ERR_NO_MEMORY;
     }
-    add_target(&chain, &first);
+    chain.targets[chain.count++] = first;
     while (err == ERR_OK && chain.next < chain.count) {
         err = visit_target(&chain);
     }
     arena_deinit(&chain.scratch);
     TRY(err);
+    TRY(tree.err);
     if (chain.steps.count == 0) {
         return ERR_NOT_FOUND;
     }
+    mark_ends(&chain);
     qsort(chain.steps.elements, chain.steps.count, sizeof *chain.steps.elements, compare_steps);
     SET_FIELD(&tree, &answer, WhyResult.steps, chain.steps);
     if (chain.count == QUERY_WHY_MAX) {

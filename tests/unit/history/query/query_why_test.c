@@ -185,6 +185,42 @@ TEST_WITH(a_chain_ends_where_nothing_older_is_kept, set_up, tear_down)
     assert_chain("made", 0, "2 kept");
 }
 
+/* Two steps of "after" have the cause 1, which is visited after both. For "between", it is visited
+ * before the second. */
+static void write_steps_with_a_shared_cause(void)
+{
+    struct origin origin;
+
+    ask("ann");
+    (void)history_rig_put(&past, "owner", "{'data': {'a': '1'}}");
+    history_rig_image(&past);
+    decide(&origin, ORIGIN_CHANGE, (const uint64_t[]){1, 0});
+    (void)history_rig_put(&past, "second", "{'data': {'a': '1'}}");
+    (void)history_rig_put(&past, "third", "{'data': {'a': '1'}}");
+    decide(&origin, ORIGIN_CHANGE, (const uint64_t[]){2, 3, 0});
+    (void)history_rig_put(&past, "after", "{'data': {'a': '1'}}");
+    decide(&origin, ORIGIN_CHANGE, (const uint64_t[]){2, 0});
+    (void)history_rig_put(&past, "fifth", "{'data': {'a': '1'}}");
+    decide(&origin, ORIGIN_CHANGE, (const uint64_t[]){1, 5, 0});
+    (void)history_rig_put(&past, "between", "{'data': {'a': '1'}}");
+}
+
+TEST_WITH(each_step_says_that_a_shared_cause_has_expired, set_up, tear_down)
+{
+    write_steps_with_a_shared_cause();
+    assert_chain("after", QUERY_ALL, "4 3 2 1 request");
+    history_rig_trim(&past, 2);
+    assert_chain("after", QUERY_ALL, "4 3 kept 2 kept");
+    assert_chain("between", QUERY_ALL, "6 kept 5 2 kept");
+}
+
+TEST_WITH(each_step_says_that_a_shared_cause_is_hidden, set_up, tear_down)
+{
+    write_steps_with_a_shared_cause();
+    assert_chain_of(&(struct history_query){.is_allowed = is_first_hidden}, "after", QUERY_ALL,
+        "4 3 hidden 2 hidden");
+}
+
 /* The chain must end even if entries name nonsensical causes. */
 TEST_WITH(every_chain_ends, set_up, tear_down)
 {
