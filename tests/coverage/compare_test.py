@@ -47,6 +47,8 @@ def work(server, library, dice):
     # Otherwise it would become so in each copy. A jump of the clock restarts its grace period.
     wait_for("the node is unreachable", lambda: done.wait(2) or server.get(
         "/api/v1/nodes/node1")["spec"].get("taints"))
+    wait_for("its pod no longer counts as ready", lambda: "readyReplicas" not in server.get(
+        workload.APPS + "deployments/web")["status"])
     done.edit("app")
     end, last = server.revision(), server.metric("log_commit_index")
     wait_for("the backup is complete", lambda: server.metric("backup_index") >= last)
