@@ -334,9 +334,9 @@ def incidents(oracle, start, end):
             oracle.must_state("retention", item.get("truncated"))
             if not item.get("truncated"):
                 same(item, next((one for one in true if one["id"] == item["id"]), true))
-        # One that ends soon after the edge looks too short to count.
-        lasting = [one for one in true if one["start"]["revision"] > loss.edge or "end" not in one
-                   or seconds(one["end"]["time"]) > loss.edge_time + HOUR_S]
+        # One that ends soon after the edge looks too short to count, also if the period ends it.
+        lasting = [one for one in true if one["start"]["revision"] > loss.edge or (
+            seconds(one["end"]["time"]) if "end" in one else end.time) > loss.edge_time + HOUR_S]
         oracle.must_state("retention", len(items) != len(true))
         require(workloads(lasting) <= workloads(items) <= workloads(true), "the failing workloads",
                 items, true)
