@@ -9,6 +9,7 @@ from tests.coverage.record import key_of, seconds
 from tests.coverage.servers import HOUR_S
 
 HELM_RECORD = "sh.helm.release."
+LONGEST_GRACE_S = 180  # A symptom counts as an incident after two minutes at most, plus a margin.
 
 
 def scope_of(parameters):
@@ -83,8 +84,9 @@ def compare_changes(oracle, got, want, is_filtered):
             return not has_erased_release(oracle)
         return not oracle.loss.taints(key_of(item), item["who"]["revision"])
 
-    got = [item for item in got if item["who"]["revision"] <= oracle.record.end]
-    got, want = (comparable(oracle, oracle.forget(items)) for items in (got, want))
+    got, want = (comparable(oracle, oracle.forget(
+        [item for item in items if item["who"]["revision"] <= oracle.record.end]))
+        for items in (got, want))
     intact = [[item for item in items if is_intact(item)] for items in (got, want)]
     if not any(name.startswith(HELM_RECORD) for _, _, name in oracle.loss.erased):
         same(*intact)
@@ -305,6 +307,9 @@ def why(oracle, parameters, end, user=None):
             require(step.get("end") == true.get("end") or (
                 step.get("end") == "kept" and "retention" in oracle.required | oracle.allowed),
                 "the chain ends for the true reason", step)
+            cause = step["who"].get("because")  # A removal leads to the deletion instead.
+            if cause and cause["entry"] <= loss.edge_entry and step["change"] != "removed":
+                require(step.get("end") == "kept", "a step says that its cause has expired", step)
         ends = [step.get("end") for step in got["steps"]]  # With all causes, there are several.
         require(not is_cut or not kept or (ends[-1] and "kept" in ends), "it ends at the edge", got)
     oracle.check_coverage(got, want)
@@ -336,7 +341,8 @@ def incidents(oracle, start, end):
                 same(item, next((one for one in true if one["id"] == item["id"]), true))
         # One that ends soon after the edge looks too short to count, also if the period ends it.
         lasting = [one for one in true if one["start"]["revision"] > loss.edge or (
-            seconds(one["end"]["time"]) if "end" in one else end.time) > loss.edge_time + HOUR_S]
+            seconds(one["end"]["time"]) > loss.edge_time + HOUR_S if "end" in one
+            else end.time > loss.edge_time + LONGEST_GRACE_S)]
         oracle.must_state("retention", len(items) != len(true))
         require(workloads(lasting) <= workloads(items) <= workloads(true), "the failing workloads",
                 items, true)

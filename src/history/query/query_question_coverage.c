@@ -131,15 +131,6 @@ static enum err describe_authors(const struct question_run *run, const struct do
     }
     FOR_EACH (step, GET_LIST(answer, WhyResult.steps)) {
         extend_to(&period, GET(step, WhyStep.who));
-        if (TEXT_IS(step, WhyStep.end, "kept")) {
-            coverage_add_earlier(coverage, "a cause is ");
-        } else if (TEXT_IS(step, WhyStep.end, "erased")) {
-            coverage_add(
-                coverage, COVERAGE_ERASED, bytes_of_string("a cause was erased from the log"));
-        } else if (TEXT_IS(step, WhyStep.end, "hidden")) {
-            coverage_add(
-                coverage, COVERAGE_PERMISSIONS, bytes_of_string("you may not read a cause"));
-        }
     }
     if (GET_BOOL(answer, WhyResult.more)) {
         add_limit(run, "steps", GET_COUNT(answer, WhyResult.steps));

@@ -385,20 +385,28 @@ static enum err on_change(void *data, const struct past_change *change)
 
 /* -- The chain --------------------------------------------------------------------------------- */
 
-/* Why `target` was not found. `lookup` is that of its entry, if it has one. */
+/* Why the cause `target` was not found. `lookup` is that of its entry, if it has one. The coverage
+ * gets each reason, because a step with several such causes shows only that of the oldest. */
 static const char *explain_end(
     const struct causal_chain *chain, const struct target *target, const struct lookup *lookup)
 {
+    struct coverage *coverage = chain->cache == NULL ? chain->history_query->coverage : NULL;
     uint64_t base = 0;
 
     if (chain->is_hidden) {
+        coverage_add(coverage, COVERAGE_PERMISSIONS, bytes_of_string("you may not read a cause"));
         return "hidden";
     }
     if (replay_find_base(chain->history_query->log, &base) != ERR_OK ||
         (base != 0 && target->index <= base)) {
+        coverage_add_earlier(coverage, "a cause is ");
         return "kept";
     }
-    return lookup->is_purged ? "erased" : "unrecorded";
+    if (lookup->is_purged) {
+        coverage_add(coverage, COVERAGE_ERASED, bytes_of_string("a cause was erased from the log"));
+        return "erased";
+    }
+    return "unrecorded";
 }
 
 /* Turn the next target into a step, or record why that is not possible. */
@@ -441,7 +449,9 @@ static enum err visit_target(struct causal_chain *chain)
     if (chain->is_found) {
         return ERR_OK;
     }
-    target->end = explain_end(chain, target, &lookup);
+    if (target != chain->targets) { /* The first target is no cause. */
+        target->end = explain_end(chain, target, &lookup);
+    }
     return err == ERR_GONE || err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/auto.h"
 #include "base/text.h"
+#include "history/coverage/coverage.h"
 #include "history/query/query_why.h"
 #include "state/mirror.h"
 #include "support/dice.h"
 #include "support/history_rig.h"
 #include "support/packed.h"
+#include "support/yaml_doc.h"
 #include "unit/unit.h"
 
 static struct history_rig past;
@@ -59,8 +61,10 @@ static void assert_chain_of(
     const struct history_query *asked, const char *name, unsigned flags, const char *expected)
 {
     struct arena arena = {.size_max = 16 << 20};
-    const struct history_query history_query = {
-        .log = &past.log, .flags = flags, .is_allowed = asked->is_allowed};
+    const struct history_query history_query = {.log = &past.log,
+        .flags = flags,
+        .is_allowed = asked->is_allowed,
+        .coverage = asked->coverage};
     const struct object_key key = object_key_of("", "configmaps", "default", name);
     struct object_key_bytes encoded;
     struct doc answer;
@@ -219,6 +223,34 @@ TEST_WITH(each_step_says_that_a_shared_cause_is_hidden, set_up, tear_down)
     write_steps_with_a_shared_cause();
     assert_chain_of(&(struct history_query){.is_allowed = is_first_hidden}, "after", QUERY_ALL,
         "4 3 hidden 2 hidden");
+}
+
+static bool is_second_hidden(void *data, const struct past_change *change)
+{
+    (void)data;
+    return change->index != 2;
+}
+
+/* A step has room for only one reason. */
+TEST_WITH(the_coverage_names_every_kind_of_missing_cause, set_up, tear_down)
+{
+    const struct coverage_question question = {.log = &past.log};
+    struct doc answer = doc_object();
+    struct coverage coverage;
+    struct origin origin;
+
+    write_steps_with_a_shared_cause();
+    decide(&origin, ORIGIN_CHANGE, (const uint64_t[]){1, 2, 0});
+    (void)history_rig_put(&past, "both", "{'data': {'a': '1'}}");
+    history_rig_trim(&past, 2);
+    assert_int_equal(coverage_init(&coverage, &question, yaml_doc_arena()), ERR_OK);
+    assert_chain_of(&(struct history_query){.is_allowed = is_second_hidden, .coverage = &coverage},
+        "both", QUERY_ALL, "7 kept");
+    assert_int_equal(coverage_write(&coverage, &answer), ERR_OK);
+    assert_int_equal(tree_count(tree_at(&answer, "coverage.missing")), 2);
+    assert_true(
+        text_is(tree_text(tree_at(&answer, "coverage.missing.0"), "reason"), "permissions"));
+    assert_true(text_is(tree_text(tree_at(&answer, "coverage.missing.1"), "reason"), "retention"));
 }
 
 /* The chain must end even if entries name nonsensical causes. */
