@@ -106,13 +106,13 @@ def revert_session(oracle, identity, user=None):
     elif writes[0]["who"]["revision"] <= loss.edge:
         require(got.returncode == 1 and EXPIRED % loss.edge in text, "it is refused", got)
         oracle.seen |= {"cut command"} if writes[-1]["who"]["revision"] > loss.edge else set()
-    elif any(item["who"]["entry"] in loss.purged for item in writes):
-        require(got.returncode == 1 and "erased" in text, "it is refused", got)
     elif loss.last and writes[0]["who"]["revision"] > loss.last:
         require(got.returncode == 1 and "not in the retained log, but" in text, "it is gone", got)
     elif got.returncode == 1 and EXPIRED % loss.edge in text:
         require(seconds(writes[0]["who"]["time"]) <= loss.edge_time + HOUR_S,
                 "only a command near the edge is refused", got)
+    elif any(item["who"]["entry"] in loss.purged for item in writes):
+        require(got.returncode == 1 and "erased" in text, "it is refused", got)
     elif not loss.last and not (loss.erased and re.search("erased|purge|redacted", text)):
         want = oracle.complete.shell(line)
         same(*([one.returncode, re.sub(r"--plan \S+", "", one.stdout)] for one in (got, want)))
