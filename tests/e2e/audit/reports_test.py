@@ -35,19 +35,28 @@ def random_rbac_object(rng):
                         "resourceNames": rng.choice([[], [], ["db"], ["other"]])}])
 
 
-def periods_agree_with_the_authorizer(cluster):
+def allowed_users(cluster, revision):
+    """A connection is authorized by the state that it reads with resourceVersion=0."""
     def is_allowed(user):
-        return cluster.call("POST", "/apis/authorization.k8s.io/v1/subjectaccessreviews", {
+        return client.ask("POST", "/apis/authorization.k8s.io/v1/subjectaccessreviews", {
             "spec": {"user": user, "resourceAttributes": {
                 "verb": "get", "resource": "secrets", "namespace": "default", "name": "db"}},
         })["status"]["allowed"]
 
+    with cluster.connect(1) as client:
+        server_group.wait_for("the authorizer has the change", lambda: revision <= int(client.get(
+            "/api/v1/namespaces?resourceVersion=0")["metadata"]["resourceVersion"]))
+        return set(filter(is_allowed, USERS))
+
+
+def periods_agree_with_the_authorizer(cluster):
     cluster.apply([manifest(RBAC + "/v1", "ClusterRole", "whole", aggregationRule={
         "clusterRoleSelectors": [{"matchLabels": {"part": "a"}}]})])
     rng, truth = random.Random(1), {}
     for _ in range(50):
         cluster.call("POST", "/record/apply", {"items": [random_rbac_object(rng)]})
-        truth[cluster.revision()] = set(filter(is_allowed, USERS))
+        revision = cluster.revision()
+        truth[revision] = allowed_users(cluster, revision)
     expect(len(set(map(frozenset, truth.values()))) > 3, truth)
     path = "/record/who-can?verb=get&type=secrets&name=db&namespace=default&"
     grants = cluster.call("GET", path + "from=%d" % min(truth))["items"]
