@@ -15,6 +15,7 @@ import subprocess
 import sys
 import tempfile
 
+from tests.aged import archive_file
 from tests.programs import harness
 from tests.programs.audit_sink import AuditSink
 from tests.programs.harness import expect, server_group, wait_for
@@ -164,8 +165,8 @@ def check_leader_changes(folder):
 
 
 def churn(group):
-    """Write enough for a historical snapshot (16 MiB) and a Raft snapshot (8,192 entries), after
-    which retention could drop the entries before. Returns the revisions."""
+    """Write enough for a historical snapshot (16 MiB), and then for a Raft snapshot (8,192
+    entries). Only in this order can retention drop the entries before. Returns the revisions."""
     def update(name, size, count):
         with group.connect() as client:
             for _ in range(count):
@@ -175,9 +176,14 @@ def churn(group):
                     media="application/apply-patch+yaml")
                 revisions.append(int(written["metadata"]["resourceVersion"]))
 
+    def snapshot_index():
+        update("large", 100000, 1)
+        return max((one.index for one in archive_file.snapshots(group.data(1))
+                    if one.revision >= revisions[0]), default=0)
+
     revisions = []
-    before = group.status(1)["appliedIndex"]
     update("large", 100000, 100)
+    before = wait_for("there is a historical snapshot", snapshot_index)
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda number: update("small-%d" % number, 8, 1030), range(8)))
     wait_for("there is a Raft snapshot", lambda: group.status(1)["imageIndex"] > before)
