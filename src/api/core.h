@@ -27,6 +27,7 @@
 #define API_CORE_H
 
 #include "api/feed.h"
+#include "api/history/requester.h"
 #include "api/metrics/request_metrics.h"
 #include "base/budget.h"
 #include "base/env.h"
@@ -113,7 +114,7 @@ struct core_read {
 
 /* A state of the past. */
 struct core_read_past {
-    struct bytes queue; /* Whose turn it takes (past_access_queue()); stays until the answer. */
+    struct requester requester;
     struct when when;
     struct object_key_bytes gone;  /* If not empty: not `when`, but before its deletion. */
     struct object_key_range range; /* Its objects are wanted, */
@@ -138,8 +139,8 @@ struct core_read_past {
 
 /* Changes that a front's window has no more. */
 struct core_catchup {
-    struct bytes queue; /* Whose turn it takes (past_access_queue()); stays until the answer. */
-    uint64_t after;     /* Those behind this revision, */
+    struct requester requester;
+    uint64_t after;                   /* Those behind this revision, */
     struct object_key_range range;    /* of these objects, the oldest first. */
     struct rollback_history *history; /* If set, its pending lookups are answered instead, */
     struct breakage_usage *usage;     /* or these. `changes` then stays empty. */
@@ -156,8 +157,8 @@ struct core_catchup {
 
 /* A question about the past. */
 struct core_inquiry {
-    struct bytes queue; /* Whose turn it takes (past_access_queue()); stays until the answer. */
-    struct bytes proof; /* What stands there below /record/log/; empty: the question. */
+    struct requester requester;
+    struct bytes proof;             /* What stands there below /record/log/; empty: the question. */
     struct query_question question; /* Its texts stay until the answer. */
     const struct view *types;       /* As in history_query; stays until the answer. */
     unsigned flags;                 /* QUERY_*: what the asker may have in any case. */

@@ -50,6 +50,15 @@ void exchange_note_held(struct exchange *exchange)
     budget_hold(core_held(exchange->shared->core), &exchange->held, size);
 }
 
+struct requester exchange_requester(const struct exchange *exchange)
+{
+    const struct exchange *origin = exchange->is_twin ? exchange->sink_data : exchange;
+
+    return (struct requester){.queue = past_access_queue(exchange),
+        .is_rollback = exchange->past.back.rollback != NULL,
+        .canceled = &origin->errand.canceled};
+}
+
 bool exchange_is_canceled(const struct exchange *exchange)
 {
     const struct exchange *own = exchange->stage != NULL ? exchange->stage->parent : exchange;
@@ -265,7 +274,12 @@ void exchange_run_query(
 {
     if (begin_waiting(exchange, on_step)) {
         exchange->past.inquiry = inquiry;
-        inquiry->queue = past_access_queue(exchange);
+        inquiry->requester = exchange_requester(exchange);
+        /* A revert, and a rollback to a release, first look up their entry or release. */
+        inquiry->requester.is_rollback =
+            inquiry->question.verb == QUERY_HISTORY &&
+            (inquiry->question.request.revision != 0 || inquiry->question.request.release.size > 0);
+        exchange_meter_limit_query(exchange, &inquiry->requester);
         inquiry->data = exchange;
         inquiry->on_done = on_inquired;
         core_inquire(exchange->shared->core, exchange->shared->env, inquiry);

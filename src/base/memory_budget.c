@@ -64,8 +64,14 @@ enum err memory_account_check(void)
     struct memory_account *account = active;
     size_t used;
 
-    if (account == NULL || account->failure != ERR_OK) {
-        return account == NULL ? ERR_OK : account->failure;
+    if (account == NULL) {
+        return ERR_OK;
+    }
+    if (account->failure == ERR_OK && account->interrupt != NULL) {
+        account->failure = account->interrupt(account);
+    }
+    if (account->failure != ERR_OK) {
+        return account->failure;
     }
     used = account->used > 0 ? (size_t)account->used / GRAIN * GRAIN : 0;
     account->peak = used > account->peak ? used : account->peak;

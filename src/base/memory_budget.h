@@ -6,6 +6,7 @@
  * A task opens an account. While the account is active on a thread, the arenas, buffers, maps and
  * objects that the thread allocates count against it. No allocation is refused. Instead, the task
  * calls memory_account_check() wherever it can stop cleanly, such as between two log entries.
+ * The account's owner can also end the task there for reasons of its own.
  *
  * Owner    accounts are the caller's storage; a zeroed account is empty.
  * Thread   any; an account is used by one at a time.
@@ -32,7 +33,9 @@ size_t memory_budget_used(void);
 void memory_budget_hold(size_t *held, size_t now);
 
 struct memory_account {
-    bool is_exempt;   /* It counts, but its checks never fail. */
+    /* Called by each check, which fails with its error. May be NULL. */
+    enum err (*interrupt)(struct memory_account *account);
+    bool is_exempt;   /* It counts, but is never stopped for its size. */
     enum err failure; /* The result of the first check that failed. */
     ptrdiff_t used;   /* Allocated minus freed bytes. */
     size_t peak;      /* The most that a check has seen. */
@@ -51,7 +54,8 @@ void memory_account_add(ptrdiff_t size);
 
 /*
  * Whether the active account, if any, may go on. ERR_TOO_BIG: it alone exceeds the budget.
- * ERR_TOO_MANY: all together do, and it is not one of the small ones. A failure is final.
+ * ERR_TOO_MANY: all together do, and it is not one of the small ones. The errors of its
+ * `interrupt`. A failure is final.
  */
 MUST_USE enum err memory_account_check(void);
 

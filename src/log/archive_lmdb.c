@@ -26,7 +26,7 @@
 
 #define PATH_SIZE 4096
 #define TABLES 8
-#define READERS_MAX 16
+#define READERS_MAX 24
 #define LOCK_FILE_SIZE 8192 /* More than the table of so many readers takes. */
 #define SCRATCH_MAX (16u << 20)
 

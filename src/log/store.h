@@ -191,7 +191,7 @@ void store_submit(struct store *store, struct store_job *job, bool is_writer);
 
 /* The same for what may take seconds, with R functions alone: on that one of STORE_STUDIES_MAX
  * workers which has least to do. Nothing else waits for them. */
-#define STORE_STUDIES_MAX 4
+#define STORE_STUDIES_MAX 12
 void store_study(struct store *store, struct store_job *job);
 
 /* -- Images ---------------------------------------------------------------------------------- */

@@ -16,7 +16,7 @@ add_executable(retry_run retry_run.c)
 target_link_libraries(retry_run PRIVATE test_support)
 
 foreach(name aged changes commands compressed hunks informers kinds merge openapi witness redaction
-        tenants)
+        slow_queries tenants)
     add_test(NAME history-e2e/${name}
         COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py
             $<TARGET_FILE:reckon>)

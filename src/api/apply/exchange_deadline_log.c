@@ -4,7 +4,6 @@
 
 #include "api/errors/exchange_errors.h"
 #include "api/health/exchange_activity.h"
-#include "api/history/past_access.h"
 #include "base/auto.h"
 #include "schema/field/field.h"
 
@@ -23,10 +22,11 @@ static void on_page(struct core_catchup *catchup);
 static void read_page(struct exchange_deadline_job *job, uint64_t after)
 {
     job->scan.pages++;
-    job->scan.catchup = (struct core_catchup){.queue = past_access_queue(job->exchange),
+    job->scan.catchup = (struct core_catchup){.requester = exchange_requester(job->exchange),
         .after = after,
         .range = job->scan.range,
         .on_done = on_page};
+    job->scan.catchup.requester.is_rollback = true;
     exchange_wait(job->exchange, request_page);
 }
 

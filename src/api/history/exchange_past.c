@@ -332,7 +332,7 @@ enum err exchange_past_prepare_read(struct exchange *exchange)
     exchange->past.read->exchange = exchange;
     past_read = &exchange->past.read->request;
     *past_read = (struct core_read_past){.when = exchange->past.when,
-        .queue = past_access_queue(exchange),
+        .requester = exchange_requester(exchange),
         .gone = exchange->past.gone,
         .namespace = route->namespace,
         .fork = exchange->forking,

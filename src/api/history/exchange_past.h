@@ -50,6 +50,9 @@ bool exchange_past_allow(struct exchange *exchange);
  * the current CRDs. */
 bool exchange_past_has_own_types(struct exchange *exchange);
 
+/* The client of this request, without time limits. It is valid as long as the exchange. */
+struct requester exchange_requester(const struct exchange *exchange);
+
 /* As exchange_read() with the state as of past.when. */
 void exchange_read_past(struct exchange *exchange, void (*on_step)(struct exchange *exchange));
 

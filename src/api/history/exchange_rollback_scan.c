@@ -8,7 +8,6 @@
 
 #include "api/errors/exchange_errors.h"
 #include "api/health/exchange_activity.h"
-#include "api/history/past_access.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -70,7 +69,7 @@ static void read_page(struct exchange *exchange, uint64_t after)
     struct exchange_rollback_scan *scan = &exchange->past.back.rollback->scan;
 
     scan->pages[scan->range]++;
-    scan->catchup = (struct core_catchup){.queue = past_access_queue(exchange),
+    scan->catchup = (struct core_catchup){.requester = exchange_requester(exchange),
         .after = after,
         .range = scan->ranges[scan->range],
         .on_done = on_page};
@@ -158,7 +157,7 @@ static void read_history(struct exchange *exchange)
     struct exchange_rollback_scan *scan = &exchange->past.back.rollback->scan;
 
     scan->exchange = exchange;
-    scan->catchup = (struct core_catchup){.queue = past_access_queue(exchange),
+    scan->catchup = (struct core_catchup){.requester = exchange_requester(exchange),
         .after = exchange->past.back.revision,
         .history = &scan->history,
         .on_done = on_history};
@@ -236,7 +235,7 @@ void exchange_rollback_read_usage(struct exchange *exchange, exchange_step_fn on
 
     rollback->scan.exchange = exchange;
     rollback->scan.on_read = on_read;
-    rollback->scan.catchup = (struct core_catchup){.queue = past_access_queue(exchange),
+    rollback->scan.catchup = (struct core_catchup){.requester = exchange_requester(exchange),
         .usage = breakage_wanted_usage(rollback->breakage),
         .on_done = on_usage};
     exchange_wait(exchange, request_page);
@@ -260,7 +259,8 @@ void exchange_rollback_find_release(struct exchange *exchange, exchange_step_fn 
 
     scan->exchange = exchange;
     scan->on_read = on_read;
-    scan->catchup = (struct core_catchup){
-        .queue = past_access_queue(exchange), .history = &scan->history, .on_done = on_release};
+    scan->catchup = (struct core_catchup){.requester = exchange_requester(exchange),
+        .history = &scan->history,
+        .on_done = on_release};
     exchange_wait(exchange, request_page);
 }

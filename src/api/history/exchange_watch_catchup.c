@@ -65,7 +65,7 @@ void exchange_watch_catchup_ask(struct exchange *exchange)
     request = &watch->catchup.read->request;
     *request = (struct core_catchup){.after = watch->revision,
         .is_for_watch = true,
-        .queue = past_access_queue(exchange),
+        .requester = exchange_requester(exchange),
         .on_done = on_caught_up};
     /* The namespace may have been recreated since the last batch. */
     if (!past_access_allows(exchange, watch->revision, NULL) ||

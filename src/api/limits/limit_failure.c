@@ -55,6 +55,10 @@ struct failure limit_failure_history(struct arena *arena, enum err err)
             "memory limit, and 64 MiB for the result): ask for fewer objects or a shorter range, "
             "or give the server more memory",
             budget_mib);
+    } else if (err == ERR_TIMEOUT) {
+        failure.message = bytes_of_string(
+            "the query did not finish in time (the limit is 5 minutes, or the shorter timeout "
+            "parameter): ask for fewer objects or a shorter range");
     }
     return failure;
 }

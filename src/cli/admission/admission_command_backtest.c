@@ -175,5 +175,5 @@ enum exit_code run_backtest(const struct arguments *arguments)
     }
     code = admission_command_finish(&command, "backtest");
     (void)fputs(summary, stdout);
-    return code;
+    return code == EXIT_CODE_OK && coverage_notes_has(&answer, "timeout") ? EXIT_CODE_FAILED : code;
 }

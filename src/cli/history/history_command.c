@@ -40,6 +40,7 @@ struct query_run {
     struct arena arena;
     struct error error;
     bool is_usage;     /* An argument is invalid. */
+    bool is_partial;   /* The query reached its time limit. */
     bool is_shortened; /* As in history_printer, for the pages read so far. */
 };
 
@@ -527,6 +528,7 @@ static enum err run_query(
     if (query_run->question.request.revision != 0 && GET_COUNT(&answer, HistoryResult.items) == 0) {
         return error_set(&query_run->error, ERR_NOT_FOUND, "no change to show");
     }
+    query_run->is_partial = coverage_notes_has(&answer, "timeout");
     return ERR_OK;
 }
 
@@ -628,6 +630,9 @@ enum exit_code history_command_run(const struct arguments *arguments, enum query
         fprintf(stderr, "\n");
     }
     arena_deinit(&query_run.arena);
+    if (query_run.is_partial) {
+        return EXIT_CODE_FAILED;
+    }
     return query_run.is_usage ? EXIT_CODE_USAGE : kubectl_call_exit_code(err);
 }
 

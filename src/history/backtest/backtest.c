@@ -33,6 +33,8 @@ struct run_state {
     struct tree tree;     /* Builds the result. */
     struct doc items;
     uint64_t checked, skipped_secrets, cost, counts[OUTCOMES];
+    uint64_t revision;                /* The end of the last entry that was tested; 0: none. */
+    bool is_cut;                      /* The time ran out after that entry. */
     struct backtest_request *request; /* The request being evaluated. */
 };
 
@@ -315,6 +317,11 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     if (err != ERR_OK || !is_in_range || first == state->changes.count) {
         return err;
     }
+    state->is_cut = state->revision != 0 && query_is_overdue(state->history_query);
+    if (state->is_cut) {
+        return ERR_CANCELED;
+    }
+    state->revision = state->changes.items[state->changes.count - 1].revision;
     command_body_open_entry(&body, step.header.kind, entry);
     change.origin = read_origin(&body, &origin) ? &origin : NULL;
     for (uint32_t i = first; i < state->changes.count; i++) {
@@ -342,9 +349,19 @@ static struct doc summarize(struct run_state *state)
 static enum err replay_log(struct run_state *state)
 {
     const struct past_log *log = state->history_query->log;
+    enum err err;
 
     TRY(replay_begin(log, state->backtest->from.index, &state->replay));
-    return past_log_read(log, replay_index(state->replay) + 1, on_entry, state);
+    err = past_log_read(log, replay_index(state->replay) + 1, on_entry, state);
+    if (!state->is_cut) {
+        return err;
+    }
+    coverage_add(state->history_query->coverage, COVERAGE_TIMEOUT,
+        text_format(state->tree.arena,
+            "the query reached its time limit, so later writes were not checked: continue with "
+            "--since %llu",
+            (unsigned long long)state->revision));
+    return ERR_OK;
 }
 
 enum err backtest_run(const struct history_query *history_query, const struct backtest *backtest,

@@ -21,6 +21,8 @@ struct search {
     struct arena scratch;            /* Reset for each change. */
     uint64_t unverified;             /* Mirrored changes that match no audit event. */
     struct doc released;             /* The number of omitted writes of releases, by author. */
+    uint64_t index;                  /* The entry of the last change that was examined; 0: none. */
+    uint64_t unread; /* The time ran out before this change and older ones; 0: it did not. */
 };
 
 struct author {
@@ -211,6 +213,12 @@ static enum err on_change(void *data, const struct past_change *change)
     if (!query_is_visible(&search->unfiltered, change)) {
         return ERR_OK;
     }
+    if (search->index != 0 && search->index != change->index &&
+        query_is_overdue(compliance->query)) {
+        search->unread = change->revision;
+        return ERR_CANCELED;
+    }
+    search->index = change->index;
     arena_reset(&search->scratch);
     author = find_author(compliance->query, &work, change);
     if (work.err != ERR_OK ||
@@ -329,6 +337,14 @@ enum err compliance_find_changes(struct compliance *compliance, struct error *er
     }
     err = walk.after < walk.to ? past_changes(compliance->query->log, &walk) : ERR_OK;
     arena_deinit(&search.scratch);
+    if (search.unread != 0) {
+        coverage_add(compliance->query->coverage, COVERAGE_TIMEOUT,
+            text_format(compliance->tree.arena,
+                "the query reached its time limit, so older changes are missing: continue with "
+                "--to %llu",
+                (unsigned long long)search.unread));
+        err = ERR_OK;
+    }
     if (err == ERR_CANCELED && compliance->items.count >= QUERY_HISTORY_MAX) {
         return error_set(error, ERR_TOO_BIG,
             "more than %d changes: choose a shorter period, a namespace or a type",

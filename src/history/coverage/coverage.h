@@ -30,7 +30,8 @@ enum coverage_reason {
     COVERAGE_LIMIT = 32,
     COVERAGE_FUTURE = 64,
     COVERAGE_SCOPE = 128,
-    COVERAGE_ANY = 255
+    COVERAGE_TIMEOUT = 256,
+    COVERAGE_ANY = 511
 };
 
 /* What is asked, and by whom. Everything is borrowed. */

@@ -90,6 +90,9 @@ static inline struct incident **incidents_list(const struct incident_search *sea
 
 void incidents_fail(struct incident_search *search, enum err err);
 
+/* Whether to leave out the next step because the time is up. The coverage then says so. */
+bool incidents_is_overdue(struct incident_search *search);
+
 /* Whether the user may see that version of an object. */
 bool incidents_may_read(const struct incident_search *search, struct bytes key, uint64_t revision);
 

@@ -49,8 +49,17 @@ struct history_query {
     void (*decrypt)(void *data, const struct object *object, struct arena *arena, struct doc *doc);
     /* Whether the user may see this change; NULL: the user may see all. */
     bool (*is_allowed)(void *data, const struct past_change *change);
+    /* Whether the query has used up its time; NULL: it has no limit. */
+    bool (*is_overdue)(void *data);
     void *data;
 };
+
+/* If this is true, a query that can return a part of its answer does so, and states the rest as
+ * missing. Each does some work before it asks, so that a client can go on from there. */
+static inline bool query_is_overdue(const struct history_query *history_query)
+{
+    return history_query->is_overdue != NULL && history_query->is_overdue(history_query->data);
+}
 
 /* Read `types` from the log, for a query without a server. Errors as past_view(). */
 MUST_USE enum err query_read_types(const struct past_log *log, struct view **out_types);

@@ -157,6 +157,21 @@ static enum err add_change(struct history_listing *listing, const struct past_ch
     return listing->tree->err;
 }
 
+/* A page also ends, between two entries, when the query's time is up. */
+static void check_time(struct history_listing *listing, const struct past_change *change)
+{
+    const struct query_history *history = listing->history;
+    const bool starts_entry =
+        listing->examined_index != 0 && listing->examined_index != change->index;
+
+    listing->examined_index = change->index;
+    if (starts_entry && history->page_size > 0 && listing->only == NULL && !listing->has_more &&
+        listing->items.count < history->count_max && query_is_overdue(listing->history_query)) {
+        listing->has_more = true;
+        listing->next_revision = change->revision;
+    }
+}
+
 static enum err on_change(void *data, const struct past_change *change)
 {
     struct history_listing *listing = data;
@@ -164,6 +179,7 @@ static enum err on_change(void *data, const struct past_change *change)
     enum err err;
 
     listing->used = listing->tree->arena->size;
+    check_time(listing, change);
     err = add_change(listing, change);
     is_incomplete = query_history_close_releases(listing, change->revision - 1);
     TRY(err);

@@ -22,10 +22,11 @@ struct history_listing {
     struct doc items;
     size_t used; /* The size of the result before the current change. */
     bool has_more;
-    bool skips_erased;      /* A change was filtered out whose erased fields might have matched. */
-    bool splits_entry;      /* The list ends inside a log entry. */
-    uint64_t last_index;    /* The entry of the last item. */
-    uint64_t next_revision; /* Where the next page starts; 0: there is none. */
+    bool skips_erased;       /* A change was filtered out whose erased fields might have matched. */
+    bool splits_entry;       /* The list ends inside a log entry. */
+    uint64_t last_index;     /* The entry of the last item. */
+    uint64_t examined_index; /* The entry of the last change that was examined; 0: none. */
+    uint64_t next_revision;  /* Where the next page starts; 0: there is none. */
     struct release_row *rows; /* Those that may get further changes. */
     /* If set, the walk lists nothing, and adds this release's changes to `tally`. */
     const struct release *only;

@@ -80,6 +80,9 @@ static enum err describe_history(struct question_run *run, struct doc *answer)
 
     if (GET_BOOL(answer, HistoryResult.more)) {
         add_limit(run, "items", tree_count(items));
+        if (last == NULL) {
+            return ERR_OK; /* The next page describes this one's period too. */
+        }
         period->from.revision = (uint64_t)GET_INT(last, Author.revision);
         period->from.time_ms = time_of(last);
         period->starts_earlier = false;

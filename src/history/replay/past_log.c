@@ -43,9 +43,7 @@ static enum err read_groups(struct reader *reader)
 
     while (index < reader->next) {
         index = reader->next;
-        if (log.stop != NULL && beacon_see(log.stop) != 0) {
-            return ERR_SHUTDOWN;
-        }
+        TRY(memory_account_check());
         TRY(past_cache_read(log.cache, log.ops, log.archive, index, forward_entry, reader));
     }
     return ERR_OK;

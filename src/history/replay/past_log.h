@@ -9,7 +9,6 @@
 #ifndef HISTORY_REPLAY_PAST_LOG_H
 #define HISTORY_REPLAY_PAST_LOG_H
 
-#include "base/beacon.h"
 #include "history/replay/entries/effects.h"
 #include "history/replay/past_cache.h"
 
@@ -20,8 +19,7 @@ struct past_log {
      * overlap the archive. */
     struct run *const *tail;
     size_t tail_count;
-    uint64_t last_index;       /* Later entries are ignored; 0: all entries count. */
-    const struct beacon *stop; /* Cancellation flag: reads fail once it is not 0. May be NULL. */
+    uint64_t last_index;           /* Later entries are ignored; 0: all entries count. */
     const struct effects *effects; /* Effects of the newest entries, from a server; NULL: none. */
     struct past_cache *cache;      /* NULL: each call decompresses what it reads. */
     bool skips_body_hashes; /* Headers may have zeros instead, which is several times faster. */
@@ -59,8 +57,8 @@ MUST_USE enum err past_log_last(const struct past_log *log, uint64_t *out_index)
 /*
  * Call `on_entry` for the entries from `index` on. An error from the callback stops the call and is
  * returned. The callback may read the log itself. Hash chain values are omitted. ERR_GONE if
- * `index` is older than the retained log, ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY; ERR_SHUTDOWN if it
- * was stopped.
+ * `index` is older than the retained log, ERR_CORRUPT, ERR_IO, ERR_NO_MEMORY, and the errors of
+ * memory_account_check().
  */
 MUST_USE enum err past_log_read(
     const struct past_log *log, uint64_t index, archive_entry_fn on_entry, void *data);

@@ -220,7 +220,7 @@ static void on_timer_expired(void *data)
     monitor->query = (struct past_job){.name = "incident-analysis",
         .run = find_incidents,
         .on_done = on_incidents_found,
-        .queue = bytes_of_string("system:incident-monitor")};
+        .requester.queue = bytes_of_string("system:incident-monitor")};
     err = past_host_submit(options->past_read, &monitor->query);
     if (err != ERR_OK) {
         on_incidents_found(&monitor->query, err);

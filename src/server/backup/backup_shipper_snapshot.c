@@ -11,6 +11,7 @@
 
 #include "base/auto.h"
 #include "base/crash/activity.h"
+#include "base/memory_budget.h"
 #include "base/trace.h"
 #include "base/try.h"
 #include "log/retention/running_time.h"
@@ -83,7 +84,15 @@ static enum err add_parts(struct backup_shipper *shipper, const struct archive_o
 struct hash_parts {
     struct backup_shipper *shipper;
     uint64_t position;
+    struct memory_account account;
 };
+
+static enum err interrupt(struct memory_account *account)
+{
+    return backup_shipper_is_closed(LIST_ITEM(account, struct hash_parts, account)->shipper)
+               ? ERR_SHUTDOWN
+               : ERR_OK;
+}
 
 static enum err on_hashes_encoded(void *data, struct bytes content)
 {
@@ -99,15 +108,18 @@ static void add_hashes(
 {
     AUTO(past_cache_deinit) struct past_cache cache = {0};
     struct backup_snapshots *snapshots = &shipper->snapshots;
-    const struct past_log log = {.ops = ops,
-        .archive = archive,
-        .last_index = snapshots->name.index,
-        .stop = &shipper->stop,
-        .cache = &cache};
-    struct hash_parts parts = {.shipper = shipper, .position = snapshots->name.number};
+    const struct past_log log = {
+        .ops = ops, .archive = archive, .last_index = snapshots->name.index, .cache = &cache};
+    struct hash_parts parts = {.shipper = shipper,
+        .position = snapshots->name.number,
+        .account = {.interrupt = interrupt, .is_exempt = true}};
     size_t size = snapshots->objects.size;
-    enum err err = backup_hashes_encode(&log, on_hashes_encoded, &parts);
+    enum err err;
 
+    memory_account_enter(&parts.account);
+    err = backup_hashes_encode(&log, on_hashes_encoded, &parts);
+    memory_account_leave();
+    memory_account_release(&parts.account);
     if (err != ERR_OK) {
         snapshots->objects.size = size;
         trace(TRACE_WARNING, "backup",

@@ -224,8 +224,10 @@ static enum err inquire(void *data, struct core_inquiry *request)
     if (proving == NULL) {
         return ERR_NO_MEMORY;
     }
-    *proving = (struct proving){
-        .job = {.name = "proof", .run = prove, .on_done = on_proved, .queue = request->queue},
+    *proving = (struct proving){.job = {.name = "proof",
+                                    .run = prove,
+                                    .on_done = on_proved,
+                                    .requester = request->requester},
         .copy = host->options.copy,
         .request = request};
     err = past_host_submit(reader, &proving->job);

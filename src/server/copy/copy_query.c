@@ -73,7 +73,6 @@ static enum err ask_part(struct copy_run *run, size_t position,
     enum err err;
 
     TRY(run->tree.err);
-    log.stop = query.log != NULL ? query.log->stop : NULL;
     query.log = &log;
     query.omissions = omissions;
     if (query.types == NULL || position + 1 < run->copy->count) {

@@ -11,9 +11,13 @@
 #include "state/view_sharing.h"
 
 enum {
-    TRIM_SHARE = 8, /* A job that took this part of the budget returns it to the kernel. */
-    CACHE_SHARE = 4 /* States are cached only while less than this part is in use. */
+    TRIM_SHARE = 8,     /* A job that took this part of the budget returns it to the kernel. */
+    CACHE_SHARE = 4,    /* States are cached only while less than this part is in use. */
+    CLOCK_INTERVAL = 64 /* A job reads the clock at one check in so many. */
 };
+
+_Static_assert(STORE_STUDIES_MAX > 2 * PAST_RUNNING_MAX,
+    "queries, rollbacks and the server's own jobs do not share a worker");
 
 /* A past state that a request or the cache uses. */
 struct charge {
@@ -138,6 +142,28 @@ static enum err keep_tail(struct past_job *job)
     return ERR_OK;
 }
 
+static enum err check_wanted(const struct past_job *job, bool reads_clock)
+{
+    const struct requester *requester = &job->requester;
+
+    /* Not ERR_CANCELED, which readers take for the regular end of a walk. */
+    if (beacon_see(&job->host->stop) != 0 ||
+        (requester->canceled != NULL && beacon_see(requester->canceled) != 0)) {
+        return ERR_SHUTDOWN;
+    }
+    return reads_clock && requester->env != NULL &&
+                   env_now_ms(requester->env) >= requester->deadline_ms
+               ? ERR_TIMEOUT
+               : ERR_OK;
+}
+
+static enum err interrupt(struct memory_account *account)
+{
+    struct past_job *job = LIST_ITEM(account, struct past_job, account);
+
+    return check_wanted(job, job->checks++ % CLOCK_INTERVAL == 0);
+}
+
 static enum err run_job(
     struct store_job *store_job, const struct archive_ops *ops, struct archive *archive)
 {
@@ -145,14 +171,20 @@ static enum err run_job(
     AUTO(activity_end) struct activity activity;
     enum err err;
 
-    activity_begin(&activity, ACTIVITY_JOB, job->name != NULL ? job->name : "history", job->queue);
+    activity_begin(
+        &activity, ACTIVITY_JOB, job->name != NULL ? job->name : "history", job->requester.queue);
     if (activity_is_skipped(&activity)) {
         return ERR_UNAVAILABLE;
     }
     job->log.ops = ops;
     job->log.archive = archive;
     memory_account_enter(&job->account);
-    err = job->run(job, &job->log);
+    job->started_ms = job->requester.env != NULL ? env_now_ms(job->requester.env) : 0;
+    job->checks = 0;
+    err = memory_account_check(); /* The client may have gone while the job was waiting. */
+    if (err == ERR_OK) {
+        err = job->run(job, &job->log);
+    }
     memory_account_leave();
     if (job->account.peak > memory_budget_size() / TRIM_SHARE) {
         hoard_release();
@@ -192,14 +224,17 @@ struct job_counts {
     unsigned in_queue; /* Jobs of the given queue. */
 };
 
-static struct job_counts count_jobs(struct list *jobs, struct bytes queue)
+static struct job_counts count_jobs(struct list *jobs, const struct requester *requester)
 {
     struct job_counts counts = {0};
 
     for (struct list *link = jobs->next; link != jobs; link = link->next) {
         const struct past_job *job = LIST_ITEM(link, struct past_job, link);
-        counts.queued += job->queue.size > 0;
-        counts.in_queue += bytes_are_equal(job->queue, queue);
+
+        if (job->requester.is_rollback == requester->is_rollback) {
+            counts.queued += job->requester.queue.size > 0;
+            counts.in_queue += bytes_are_equal(job->requester.queue, requester->queue);
+        }
     }
     return counts;
 }
@@ -217,7 +252,7 @@ static struct past_job *find_next(struct past_host *host)
 
     for (struct list *link = host->waiting.next; link != &host->waiting; link = link->next) {
         struct past_job *job = LIST_ITEM(link, struct past_job, link);
-        struct job_counts running = count_jobs(&host->running, job->queue);
+        struct job_counts running = count_jobs(&host->running, &job->requester);
         if (may_start(running) && running.in_queue < fewest) {
             next = job;
             fewest = running.in_queue;
@@ -248,7 +283,6 @@ static void on_fixed_done(struct env_job *env_job)
 static void start_fixed(struct past_host *host, struct past_job *job)
 {
     job->log = *host->fixed;
-    job->log.stop = &host->stop;
     job->effects = (struct effects){0};
     job->fixed = (struct env_job){.run = run_fixed, .on_done = on_fixed_done};
     list_push_back(&host->running, &job->link);
@@ -268,7 +302,7 @@ static enum err start(struct past_host *host, struct past_job *job)
         start_fixed(host, job);
         return ERR_OK;
     }
-    job->log = (struct past_log){.last_index = store_committed(host->store), .stop = &host->stop};
+    job->log = (struct past_log){.last_index = store_committed(host->store)};
     job->log.effects = host->machine == NULL ? NULL : &job->effects;
     err = effects_copy(&host->effects, &job->effects);
     if (err == ERR_OK) {
@@ -294,7 +328,7 @@ static void on_job_done(struct store_job *store_job, enum err result)
     list_remove(&job->link);
     drop_log(job);
     memory_account_release(&job->account);
-    if (job->account.failure != ERR_OK) {
+    if (job->account.failure == ERR_TOO_BIG || job->account.failure == ERR_TOO_MANY) {
         past_views_deinit(&host->views); /* Make room for the client's retry. */
     }
     while ((next = find_next(host)) != NULL) {
@@ -310,12 +344,13 @@ static void on_job_done(struct store_job *store_job, enum err result)
 
 enum err past_host_submit(struct past_host *host, struct past_job *job)
 {
-    struct job_counts running = count_jobs(&host->running, job->queue);
-    struct job_counts waiting = count_jobs(&host->waiting, job->queue);
+    struct job_counts running = count_jobs(&host->running, &job->requester);
+    struct job_counts waiting = count_jobs(&host->waiting, &job->requester);
+    const bool is_own = job->requester.queue.size == 0;
 
     job->host = host;
-    job->account = (struct memory_account){.is_exempt = job->queue.size == 0};
-    if (job->queue.size == 0 || may_start(running) || beacon_see(&host->stop) != 0) {
+    job->account = (struct memory_account){.interrupt = interrupt, .is_exempt = is_own};
+    if (is_own || may_start(running) || beacon_see(&host->stop) != 0) {
         return start(host, job);
     }
     if (running.in_queue + waiting.in_queue >= PAST_QUEUE_JOBS_MAX ||
@@ -326,6 +361,14 @@ enum err past_host_submit(struct past_host *host, struct past_job *job)
     }
     list_push_back(&host->waiting, &job->link);
     return ERR_OK;
+}
+
+bool past_job_is_overdue(const struct past_job *job)
+{
+    const struct requester *requester = &job->requester;
+
+    return requester->env != NULL &&
+           env_now_ms(requester->env) - job->started_ms >= requester->budget_ms;
 }
 
 struct past_views *past_host_views(struct past_host *host)
@@ -348,6 +391,16 @@ enum err past_host_charge(struct past_host *host, struct view *view, size_t size
 
 void past_host_tick(struct past_host *host)
 {
+    for (struct list *link = host->waiting.next, *next; link != &host->waiting; link = next) {
+        struct past_job *job = LIST_ITEM(link, struct past_job, link);
+        enum err err = check_wanted(job, true);
+
+        next = link->next;
+        if (err != ERR_OK) {
+            list_remove(link);
+            job->on_done(job, err);
+        }
+    }
     past_views_tick(&host->views);
     reclaim(host);
 }

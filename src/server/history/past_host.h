@@ -5,17 +5,21 @@
  * Owner    create/destroy; ended before the store is closed.
  * Thread   loop thread; jobs run on the store's workers.
  * Limit    each queue (one per user) has PAST_QUEUE_RUNNING_MAX running jobs and
- * PAST_QUEUE_JOBS_MAX in all; all queues together have PAST_RUNNING_MAX and PAST_JOBS_MAX. Further
- * jobs get ERR_TOO_MANY. A waiting job holds no memory of the log. A free worker takes the oldest
- *          job of the queues with the fewest running jobs, so one user cannot delay the others.
+ *          PAST_QUEUE_JOBS_MAX in all; all queues together have PAST_RUNNING_MAX and PAST_JOBS_MAX.
+ *          Further jobs get ERR_TOO_MANY. The jobs of rollbacks are counted apart from the others.
+ *          A waiting job holds no memory of the log. A free worker takes the oldest job of the
+ *          queues with the fewest running jobs, so one user cannot delay the others.
  *          Jobs share the memory budget (base/memory_budget.h): one that has a queue ends with
  *          ERR_TOO_BIG or ERR_TOO_MANY if that runs out.
  * Promise  each accepted job is answered exactly once, and never before the call that accepted it
- *          has returned. It sees every entry that this server had applied by then.
+ *          has returned. It sees every entry that this server had applied by then. It ends at
+ *          its next memory_account_check() with ERR_SHUTDOWN once its requester has gone, and with
+ *          ERR_TIMEOUT after the requester's deadline.
  */
 #ifndef SERVER_HISTORY_PAST_HOST_H
 #define SERVER_HISTORY_PAST_HOST_H
 
+#include "api/history/requester.h"
 #include "base/list.h"
 #include "base/memory_budget.h"
 #include "history/replay/past.h"
@@ -23,7 +27,7 @@
 #include "server/history/past_views.h"
 #include "server/state_machine.h"
 
-#define PAST_RUNNING_MAX STORE_STUDIES_MAX
+#define PAST_RUNNING_MAX 4
 #define PAST_JOBS_MAX 512
 #define PAST_QUEUE_RUNNING_MAX 2
 #define PAST_QUEUE_JOBS_MAX 32
@@ -36,9 +40,10 @@ struct past_job {
     const char *name;
     enum err (*run)(struct past_job *job, const struct past_log *log); /* On a worker. */
     void (*on_done)(struct past_job *job, enum err result);            /* With run()'s result. */
-    struct bytes queue; /* The user's queue, valid until on_done. Empty for the server's own jobs,
-                           which never wait. */
+    struct requester requester;    /* Zeroed for the server's own jobs, which never wait. */
     struct memory_account account; /* What the job allocated; valid in on_done. */
+    uint64_t started_ms;           /* Private. */
+    unsigned checks;               /* Private. */
     struct list link;              /* Private. */
     struct past_host *host;        /* Private. */
     struct past_log log;           /* Private. */
@@ -69,6 +74,9 @@ bool past_host_add_effects(struct past_host *host, const struct effects *earlier
 /* Queue a job. If this fails (ERR_TOO_MANY, ERR_NO_MEMORY, ERR_SHUTDOWN), on_done is not called. */
 MUST_USE enum err past_host_submit(struct past_host *host, struct past_job *job);
 
+/* On the job's worker: whether it has used up its requester's budget. */
+bool past_job_is_overdue(const struct past_job *job);
+
 /*
  * The cache of recently read past states. A job may add a state only if past_host_purges() has not
  * changed since it started.
@@ -80,7 +88,8 @@ struct past_views *past_host_views(struct past_host *host);
  */
 MUST_USE enum err past_host_charge(struct past_host *host, struct view *view, size_t size);
 
-/* Call once per second: expires cached states, and returns the memory of released ones. */
+/* Call once per second: ends waiting jobs that are no longer wanted, expires cached states, and
+ * returns the memory of released ones. */
 void past_host_tick(struct past_host *host);
 
 /*

@@ -247,7 +247,7 @@ enum err past_reader_submit(struct past_host *host, struct core_read_past *reque
     *reading = (struct reading){.job = {.name = "past-state",
                                     .run = read_past,
                                     .on_done = on_read,
-                                    .queue = request->queue},
+                                    .requester = request->requester},
         .request = request,
         .host = host,
         .purges = past_host_purges(host)};
@@ -359,7 +359,7 @@ enum err past_reader_catchup(
                                                                            : "watch-catch-up",
             .run = catchup,
             .on_done = on_caught_up,
-            .queue = request->queue},
+            .requester = request->requester},
         .request = request};
     err = past_host_submit(host, &catching_up->job);
     if (err != ERR_OK) {

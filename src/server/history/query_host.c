@@ -17,6 +17,7 @@ struct query_job {
 };
 
 struct context {
+    const struct past_job *job;
     const struct core_inquiry *request;
     struct secret_reader reader;
 };
@@ -34,6 +35,11 @@ static bool is_allowed(void *data, const struct past_change *change)
     return request->is_allowed(request, change->key, change->revision);
 }
 
+static bool is_overdue(void *data)
+{
+    return past_job_is_overdue(((struct context *)data)->job);
+}
+
 static void decrypt(void *data, const struct object *object, struct arena *arena, struct doc *doc)
 {
     secret_reader_decrypt(&((struct context *)data)->reader, object, arena, doc);
@@ -46,7 +52,7 @@ static enum err try_query(struct past_job *job, const struct past_log *log)
     /* The result exists as a document and as JSON, and then as JSON and as the response. */
     const size_t half = memory_budget_size() / 2;
     AUTO(arena_deinit) struct arena arena = {.size_max = half < ARENA_MAX ? half : ARENA_MAX};
-    struct context context = {.request = request};
+    struct context context = {.job = job, .request = request};
     struct past_cache cache = {0};
     const struct past_log cached = past_log_for_scan(log, &cache);
     const struct history_query history_query = {.log = &cached,
@@ -57,6 +63,7 @@ static enum err try_query(struct past_job *job, const struct past_log *log)
         .decrypter = seal_keys_decrypter(request->roots),
         .decrypt = decrypt,
         .is_allowed = is_allowed,
+        .is_overdue = is_overdue,
         .data = &context};
     struct doc answer;
     enum err err;
@@ -122,7 +129,7 @@ enum err query_host_submit(
                                                                   : "history-query",
             .run = run_query,
             .on_done = on_query_done,
-            .queue = request->queue},
+            .requester = request->requester},
         .request = request,
         .copy = copy};
     err = past_host_submit(host, &query_job->job);

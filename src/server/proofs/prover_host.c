@@ -161,7 +161,8 @@ static enum err submit(struct prover_host *host, struct bytes path, const struct
     task->job = (struct past_job){.name = "proof",
         .run = answer,
         .on_done = on_answered,
-        .queue = caller->request != NULL ? caller->request->queue : bytes_of(NULL, 0)};
+        .requester =
+            caller->request != NULL ? caller->request->requester : (struct requester){.env = NULL}};
     task->host = host;
     task->signer = (struct prover_signer){.key = host->key, .timeline = find_timeline(host)};
     task->caller = *caller;

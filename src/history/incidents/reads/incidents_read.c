@@ -3,6 +3,7 @@
 #include "history/incidents/incidents_impl.h"
 
 #include "base/auto.h"
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "history/coverage/coverage.h"
 #include "state/object_doc.h"
@@ -16,6 +17,18 @@ void incidents_fail(struct incident_search *search, enum err err)
     if (search->tree.err == ERR_OK) {
         search->tree.err = err;
     }
+}
+
+bool incidents_is_overdue(struct incident_search *search)
+{
+    incidents_fail(search, memory_account_check());
+    if (!query_is_overdue(search->query)) {
+        return false;
+    }
+    coverage_add(search->query->coverage, COVERAGE_TIMEOUT,
+        bytes_of_string("the query reached its time limit, so broken paths, causes and undo "
+                        "commands may be missing: choose a namespace or a workload"));
+    return true;
 }
 
 bool incidents_may_read(const struct incident_search *search, struct bytes key, uint64_t revision)

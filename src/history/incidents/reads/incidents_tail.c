@@ -424,6 +424,7 @@ struct view *incidents_state(
     struct past_point point;
     uint64_t start;
 
+    incidents_fail(search, memory_account_check());
     if (search->tree.err != ERR_OK || revision == 0 || revision < search->oldest.revision) {
         return NULL;
     }

@@ -120,7 +120,8 @@ static void add_chain(
     }
 }
 
-static void skip_analysis(struct incident_search *search, struct incident *incident)
+static void skip_analysis(
+    struct incident_search *search, struct incident *incident, bool is_overdue)
 {
     struct tree *tree = &search->tree;
     struct incident_diagnosis *diagnosis = incidents_alloc(search, sizeof *diagnosis);
@@ -133,7 +134,9 @@ static void skip_analysis(struct incident_search *search, struct incident *incid
     diagnosis->identity = incidents_identity(search, incident->workload, incident->onset.revision);
     diagnosis->finding = doc_object();
     SET_FIELD(tree, &diagnosis->finding, Incident.explanation,
-        tree_format(tree, "not analysed: there are more than %u newer incidents", INCIDENTS_MAX));
+        is_overdue ? doc_text("not analysed: the query reached its time limit")
+                   : tree_format(tree, "not analysed: there are more than %u newer incidents",
+                         INCIDENTS_MAX));
 }
 
 /* -- The result -------------------------------------------------------------------------------- */
@@ -285,7 +288,7 @@ static struct doc describe(struct incident_search *search, const struct outage *
 
         tree_set_bytes(tree, &item, doc_key(member), member->value);
     }
-    if (!diagnosis->is_done) {
+    if (!diagnosis->is_done || incidents_is_overdue(search)) {
         return item;
     }
     if (diagnosis->cause.item.type == DOC_OBJECT) {
@@ -309,7 +312,7 @@ static size_t diagnose_ongoing(struct incident_search *search)
 
     for (size_t i = 0; i < count && analysed < INCIDENTS_MAX && search->tree.err == ERR_OK; i++) {
         if (list[i]->end.revision == 0 && !list[i]->is_dropped && list[i]->diagnosis == NULL &&
-            is_in_scope(search, list[i])) {
+            is_in_scope(search, list[i]) && !incidents_is_overdue(search)) {
             (void)incidents_diagnose(search, list[i]);
             analysed++;
         }
@@ -360,7 +363,9 @@ void incidents_report(struct incident_search *search, struct doc *answer)
             continue;
         }
         if (incident->diagnosis == NULL && analysed++ >= INCIDENTS_MAX) {
-            skip_analysis(search, incident);
+            skip_analysis(search, incident, false);
+        } else if (incident->diagnosis == NULL && incidents_is_overdue(search)) {
+            skip_analysis(search, incident, true);
         }
         add_chain(search, &outages, incident);
     }

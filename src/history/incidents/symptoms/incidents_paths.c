@@ -6,6 +6,7 @@
 #include "history/incidents/symptoms/incidents_paths.h"
 
 #include "base/auto.h"
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "base/text_match.h"
 #include "history/breakage/breakage_access.h"
@@ -58,7 +59,8 @@ struct breakage *incidents_evaluate(struct incident_search *search, struct break
     request.data = search;
     breakage = breakage_create(&request);
     incidents_fail(search, breakage == NULL ? ERR_NO_MEMORY : ERR_OK);
-    while (breakage != NULL && breakage_step(breakage)) {
+    while (breakage != NULL && search->tree.err == ERR_OK && breakage_step(breakage)) {
+        incidents_fail(search, memory_account_check());
     }
     return breakage;
 }
@@ -312,6 +314,9 @@ bool incidents_scan_paths(struct incident_search *search)
             find_ongoing(search, suspect->target) != NULL ||
             (own != NULL && own->report.symptom != SYMPTOM_NO_ENDPOINTS)) {
             continue;
+        }
+        if (incidents_is_overdue(search)) {
+            break;
         }
         reversal.suspect = suspect;
         reversal.found = NULL;

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "base/memory_budget.h"
 #include "base/try.h"
 #include "history/replay/index/log_index_store.h"
 #include "history/replay/index/log_indexer.h"
@@ -120,8 +121,7 @@ static enum err begin_section(struct snapshot_writer_draft *draft, const struct 
 
 /* Compress `view` into the draft. If that exceeds `size_max`, the snapshot is postponed: its index
  * becomes 0. */
-static enum err pack_view(struct snapshot_writer_draft *draft, const struct past_log *log,
-    struct view *view, uint64_t size_max)
+static enum err pack_view(struct snapshot_writer_draft *draft, struct view *view, uint64_t size_max)
 {
     AUTO(buffer_deinit) struct buffer piece = {.size_max = SNAPSHOT_PIECE};
     AUTO(image_writer_destroy) struct image_writer *writer = image_writer_create(view);
@@ -135,9 +135,8 @@ static enum err pack_view(struct snapshot_writer_draft *draft, const struct past
     while (err == ERR_OK && draft->head.size_packed <= size_max &&
            (object = object_map_next(&cursor)) != NULL) {
         if (size >= SECTION) {
-            err = log->stop != NULL && beacon_see(log->stop) != 0
-                      ? ERR_SHUTDOWN
-                      : add_section(draft, writer, size, &piece);
+            TRY(memory_account_check());
+            err = add_section(draft, writer, size, &piece);
             if (err == ERR_OK) {
                 err = begin_section(draft, object);
             }
@@ -185,7 +184,7 @@ enum err snapshot_writer_draft(
         .index = stat->index, .revision = stat->revision, .time_ms = totals.time_ms};
     /* The first snapshot has no size limit, because retention cannot drop entries without one. */
     err = pack_view(
-        draft, log, view, before.index == 0 ? UINT64_MAX : totals.size / SNAPSHOT_WRITER_SHARE);
+        draft, view, before.index == 0 ? UINT64_MAX : totals.size / SNAPSHOT_WRITER_SHARE);
     draft->state_hash.index = draft->head.index;
     TRY(err);
     return draft->head.index != 0 ? image_hash(view, draft->state_hash.hash) : ERR_OK;
@@ -194,12 +193,11 @@ enum err snapshot_writer_draft(
 enum err snapshot_writer_begin(
     struct snapshot_writer_draft *draft, struct view *view, uint64_t time_ms)
 {
-    const struct past_log no_log = {0}; /* Has no cancellation flag. */
     const struct view_stat *stat = view_stat(view);
 
     *draft = (struct snapshot_writer_draft){
         .head = {.index = stat->index, .revision = stat->revision, .time_ms = time_ms}};
-    return pack_view(draft, &no_log, view, UINT64_MAX);
+    return pack_view(draft, view, UINT64_MAX);
 }
 
 /* -- Gaps -------------------------------------------------------------------------------------- */
@@ -312,7 +310,7 @@ enum err snapshot_writer_fill(
             .revision = gap_fill.totals.revision,
             .time_ms = gap_fill.totals.time_ms};
         *filled = draft->head.index;
-        err = pack_view(draft, log, view, UINT64_MAX);
+        err = pack_view(draft, view, UINT64_MAX);
     } else if (err == ERR_OK) {
         *filled = next.index; /* The gap needs no snapshot after all. */
     }
@@ -346,7 +344,7 @@ enum err snapshot_writer_replay(
     TRY(measure_to(log, stat->index, &totals));
     draft->head = (struct snapshot_header){
         .index = stat->index, .revision = stat->revision, .time_ms = totals.time_ms};
-    return pack_view(draft, log, view.known, UINT64_MAX);
+    return pack_view(draft, view.known, UINT64_MAX);
 }
 
 /* -- Storing snapshots ------------------------------------------------------------------------- */

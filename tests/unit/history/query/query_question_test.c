@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "history/query/query_question.h"
 #include "schema/field/field.h"
 #include "support/history_rig.h"
@@ -92,6 +93,69 @@ TEST_WITH(a_history_says_where_retention_cut_it, set_up, tear_down)
     assert_int_equal(query_question_run(&asked, &query, 1000, &arena, &answer, &error), ERR_GONE);
     asked.request.to = bytes_of_string("2");
     assert_refused(asked, "revision excludes from and to");
+}
+
+static bool is_always_overdue(void *data)
+{
+    (void)data;
+    return true;
+}
+
+static struct doc ask_overdue(const struct query_question *asked)
+{
+    const struct history_query query = {.log = &past.log, .is_overdue = is_always_overdue};
+    struct error error = {0};
+    struct doc answer;
+
+    assert_int_equal(query_question_run(asked, &query, 1000, &arena, &answer, &error), ERR_OK);
+    return answer;
+}
+
+static void write_colors(void)
+{
+    (void)history_rig_put(&past, "a", "{'data': {'x': 'red'}}");
+    (void)history_rig_put(&past, "b", "{'data': {'x': 'blue'}}");
+    (void)history_rig_put(&past, "c", "{'data': {'x': 'red'}}");
+    (void)history_rig_put(&past, "d", "{'data': {'x': 'blue'}}");
+}
+
+TEST_WITH(pages_that_run_out_of_time_add_up_to_the_whole_history, set_up, tear_down)
+{
+    struct query_question asked = question(QUERY_HISTORY, "cm", "", "");
+    struct bytes found = bytes_of_string("");
+    struct doc answer;
+
+    write_colors();
+    asked.request.grep = bytes_of_string("red");
+    answer = ask_overdue(&asked); /* This client could not go on. */
+    assert_int_equal(tree_count(tree_at(&answer, "items")), 2);
+    for (asked.request.continue_ = bytes_of_string("start"); asked.request.continue_.size > 0;) {
+        answer = ask_overdue(&asked);
+        asked.request.continue_ = tree_text(&answer, "continue");
+        assert_int_equal(
+            tree_at(&answer, "coverage.missing") != NULL, asked.request.continue_.size > 0);
+        assert_in_range(tree_count(tree_at(&answer, "items")), 0, 1);
+        found = text_format(&arena, "%.*s[%.*s]", TEXT_OF(found),
+            TEXT_OF(tree_text(tree_at(&answer, "items.0.object"), "name")));
+    }
+    assert_string_equal((const char *)found.base, "[][c][][a]");
+}
+
+TEST_WITH(a_report_that_runs_out_of_time_says_where_to_go_on, set_up, tear_down)
+{
+    struct query_question asked = question(QUERY_CHANGES, "cm", "", "");
+    struct doc answer;
+
+    write_colors();
+    answer = ask_overdue(&asked);
+    assert_int_equal(tree_count(tree_at(&answer, "items")), 1);
+    assert_true(text_is(tree_text(tree_at(&answer, "items.0.object"), "name"), "d"));
+    assert_true(text_is(tree_text(tree_at(&answer, "coverage.missing.0"), "reason"), "timeout"));
+    assert_true(
+        text_contains(tree_text(tree_at(&answer, "coverage.missing.0"), "message"), "with --to 3"));
+    asked.request.to = bytes_of_string("3");
+    answer = ask_overdue(&asked);
+    assert_true(text_is(tree_text(tree_at(&answer, "items.0.object"), "name"), "c"));
 }
 
 TEST_WITH(invalid_queries_are_reported, set_up, tear_down)

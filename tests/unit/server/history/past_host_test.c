@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/history/past_host.h"
 
+#include <sched.h>
+
+#include "base/try.h"
 #include "support/store_rig.h"
 #include "unit/unit.h"
 
@@ -99,7 +102,7 @@ static void on_ranked(struct past_job *job, enum err result)
 static enum err submit(struct counting *counting, const char *queue)
 {
     *counting = (struct counting){
-        .job = {.run = count, .on_done = on_ranked, .queue = bytes_of_string(queue)}};
+        .job = {.run = count, .on_done = on_ranked, .requester.queue = bytes_of_string(queue)}};
     return past_host_submit(host, &counting->job);
 }
 
@@ -140,6 +143,97 @@ TEST_WITH(waiting_jobs_are_answered_when_the_host_stops, begin, end)
     assert_int_equal(jobs[PAST_QUEUE_JOBS_MAX - 1].result, ERR_SHUTDOWN);
 }
 
+static struct beacon canceled;
+
+static enum err see_and_leave(void *data, const struct archive_entry *entry)
+{
+    beacon_show(&canceled, entry->index == 3);
+    return see(data, entry);
+}
+
+/* It ignores the failure, as some readers do. */
+static enum err count_and_leave(struct past_job *job, const struct past_log *log)
+{
+    (void)!past_log_read(log, 1, see_and_leave, LIST_ITEM(job, struct counting, job));
+    return ERR_OK;
+}
+
+TEST_WITH(a_job_ends_at_the_next_entry_when_its_client_goes, begin, end)
+{
+    struct counting counting = {
+        .job = {.run = count_and_leave,
+            .on_done = on_counted,
+            .requester = {bytes_of_string("alice"), .canceled = &canceled}}};
+
+    beacon_show(&canceled, 0);
+    store_rig_write(&rig, 1, 1, 10, 100);
+    store_rig_archive(&rig, 10);
+    assert_int_equal(past_host_submit(host, &counting.job), ERR_OK);
+    posix_world_run_until(&rig.world, &counting.done, 1);
+    assert_int_equal(counting.result, ERR_SHUTDOWN);
+    assert_int_equal(counting.last, 3);
+}
+
+TEST_WITH(a_job_fails_after_its_deadline_only, begin, end)
+{
+    store_rig_write(&rig, 1, 1, 10, 100);
+    store_rig_archive(&rig, 10);
+    for (int is_late = 0; is_late < 2; is_late++) {
+        struct counting counting = {.job = {.run = count,
+                                        .on_done = on_counted,
+                                        .requester = {bytes_of_string("alice"), .env = rig.env,
+                                            .deadline_ms = is_late ? 0 : UINT64_MAX}}};
+
+        assert_int_equal(past_host_submit(host, &counting.job), ERR_OK);
+        posix_world_run_until(&rig.world, &counting.done, 1);
+        assert_int_equal(counting.result, is_late ? ERR_TIMEOUT : ERR_OK);
+        assert_int_equal(counting.last, is_late ? 0 : 10);
+    }
+}
+
+static enum err run_until_canceled(struct past_job *job, const struct past_log *log)
+{
+    (void)job, (void)log;
+    for (;;) {
+        TRY(memory_account_check());
+        (void)sched_yield();
+    }
+}
+
+TEST_WITH(endless_queries_delay_no_rollback_and_no_job_of_the_server, begin, end)
+{
+    struct counting queries[PAST_RUNNING_MAX], rollback, own, gone;
+    const struct beacon has_gone = {1};
+
+    finished = 0;
+    beacon_show(&canceled, 0);
+    store_rig_write(&rig, 1, 1, 10, 100);
+    store_rig_archive(&rig, 10);
+    for (int i = 0; i < PAST_RUNNING_MAX; i++) {
+        queries[i] = (struct counting){
+            .job = {.run = run_until_canceled,
+                .on_done = on_ranked,
+                .requester = {bytes_of_string(i % 2 ? "alice" : "bob"), .canceled = &canceled}}};
+        assert_int_equal(past_host_submit(host, &queries[i].job), ERR_OK);
+    }
+    rollback = (struct counting){.job = {.run = count,
+                                     .on_done = on_ranked,
+                                     .requester = {bytes_of_string("alice"), .is_rollback = true}}};
+    gone = queries[0];
+    gone.job.requester.canceled = &has_gone;
+    assert_int_equal(past_host_submit(host, &gone.job), ERR_OK);
+    assert_int_equal(past_host_submit(host, &rollback.job), ERR_OK);
+    assert_int_equal(submit(&own, ""), ERR_OK);
+    posix_world_run_until(&rig.world, &finished, 2);
+    assert_int_equal(rollback.last, 10);
+    assert_int_equal(own.last, 10);
+
+    past_host_tick(host); /* A waiting job whose client has gone frees its place. */
+    assert_int_equal(gone.result, ERR_SHUTDOWN);
+    beacon_show(&canceled, 1);
+    posix_world_run_until(&rig.world, &finished, PAST_RUNNING_MAX + 3);
+}
+
 /* Like some readers of the log, this ignores that a read fails. */
 static enum err count_with_memory(struct past_job *job, const struct past_log *log)
 {
@@ -153,8 +247,9 @@ static enum err count_with_memory(struct past_job *job, const struct past_log *l
 
 static enum err run_with_memory(const char *queue)
 {
-    struct counting counting = {
-        .job = {.run = count_with_memory, .on_done = on_counted, .queue = bytes_of_string(queue)}};
+    struct counting counting = {.job = {.run = count_with_memory,
+                                    .on_done = on_counted,
+                                    .requester.queue = bytes_of_string(queue)}};
 
     assert_int_equal(past_host_submit(host, &counting.job), ERR_OK);
     posix_world_run_until(&rig.world, &counting.done, 1);
