@@ -81,6 +81,7 @@ struct exchange_shared {
     struct list relays;    /* Of exchanges that wait for a node or pod to be reached, or leave. */
     unsigned waiting;      /* Exchanges that the core has to answer, and what the witness wrote. */
     struct audit *audit;   /* NULL without memory: what it would see is not noted. */
+    bool is_draining;      /* The server is about to stop. */
     struct list rollbacks; /* Of struct rollback_slot. */
     struct list deadlines; /* Of the RollbackDeadlines that are being enforced. */
     struct openapi_store openapi;

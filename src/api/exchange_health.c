@@ -9,18 +9,19 @@
  * every acknowledged write, both of which one read shows, and a log that has disk space. */
 static const struct check {
     const char *name;
-    bool is_read;    /* Needs the read, and belongs to readiness alone. */
+    bool is_read;    /* Needs the read. */
     bool needs_disk; /* Fails on a full disk. */
 } checks[] = {[HEALTH_PING] = {"ping", false, false},
     [HEALTH_LOG] = {"log", true, true},
-    [HEALTH_INFORMER_SYNC] = {"informer-sync", true, false}};
+    [HEALTH_INFORMER_SYNC] = {"informer-sync", true, false},
+    [HEALTH_SHUTDOWN] = {"shutdown", false, false}};
 
 enum { CHECKS_COUNT = sizeof checks / sizeof checks[0] };
 
 /* Whether the endpoint that was asked makes the check. */
 static bool is_made(const struct exchange *exchange, const struct check *check)
 {
-    return !check->is_read || text_is(exchange->url.segments[0], "readyz");
+    return check == &checks[HEALTH_PING] || text_is(exchange->url.segments[0], "readyz");
 }
 
 static bool is_excluded(const struct exchange *exchange, const struct check *check)
@@ -32,6 +33,16 @@ static bool is_excluded(const struct exchange *exchange, const struct check *che
         }
     }
     return false;
+}
+
+static bool is_requested(const struct exchange *exchange, const struct check *check)
+{
+    const struct url *url = &exchange->url;
+
+    return is_made(exchange, check) &&
+           (url->segments_count == 1
+                   ? !is_excluded(exchange, check)
+                   : url->segments_count == 2 && text_is(url->segments[1], check->name));
 }
 
 /* `"a","b"`: what was to be left out, but is no check. */
@@ -54,6 +65,15 @@ static struct bytes unmatched(struct exchange *exchange)
     return text;
 }
 
+/* Whether check `i` is among those that make the server unready. */
+static bool fails(const struct exchange *exchange, unsigned i, bool is_disk_alone)
+{
+    if (exchange->shared->is_draining && is_requested(exchange, &checks[HEALTH_SHUTDOWN])) {
+        return i == HEALTH_SHUTDOWN;
+    }
+    return is_disk_alone ? checks[i].needs_disk : checks[i].is_read;
+}
+
 /* One line per check. `is_disk_alone`: the only failure is a full disk. */
 static void answer_verbose(struct exchange *exchange, bool is_healthy, bool is_disk_alone)
 {
@@ -62,8 +82,7 @@ static void answer_verbose(struct exchange *exchange, bool is_healthy, bool is_d
 
     for (unsigned i = 0; i < CHECKS_COUNT; i++) {
         bool is_left_out = is_excluded(exchange, &checks[i]);
-        bool has_failed = !is_healthy && !is_left_out &&
-                          (is_disk_alone ? checks[i].needs_disk : checks[i].is_read);
+        bool has_failed = !is_healthy && !is_left_out && fails(exchange, i, is_disk_alone);
         if (is_made(exchange, &checks[i])) {
             text = text_format(&exchange->arena, "%.*s%s%s%s\n", TEXT_OF(text),
                 has_failed ? "[-]" : "[+]", checks[i].name,
@@ -85,16 +104,6 @@ static void answer_verbose(struct exchange *exchange, bool is_healthy, bool is_d
                       : "failed\n");
 }
 
-static bool is_requested(const struct exchange *exchange, const struct check *check)
-{
-    const struct url *url = &exchange->url;
-
-    return is_made(exchange, check) &&
-           (url->segments_count == 1
-                   ? !is_excluded(exchange, check)
-                   : url->segments_count == 2 && text_is(url->segments[1], check->name));
-}
-
 static void record_results(struct exchange *exchange, bool is_healthy, bool is_disk_alone)
 {
     struct health_metrics *metrics =
@@ -106,8 +115,8 @@ static void record_results(struct exchange *exchange, bool is_healthy, bool is_d
 
     for (unsigned i = 0; i < CHECKS_COUNT; i++) {
         if (is_requested(exchange, &checks[i])) {
-            health_metrics_record(metrics, endpoint, i,
-                is_healthy || !(is_disk_alone ? checks[i].needs_disk : checks[i].is_read));
+            health_metrics_record(
+                metrics, endpoint, i, is_healthy || !fails(exchange, i, is_disk_alone));
         }
     }
 }
@@ -163,6 +172,10 @@ void exchange_answer_health(struct exchange *exchange)
     }
     if (!is_known) {
         exchange_answer_nowhere(exchange);
+        return;
+    }
+    if (exchange->shared->is_draining && is_requested(exchange, &checks[HEALTH_SHUTDOWN])) {
+        answer_unhealthy(exchange, ERR_SHUTDOWN, false);
         return;
     }
     if (is_read && core_is_unhealthy(exchange->shared->core)) {

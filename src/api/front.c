@@ -120,6 +120,9 @@ static void on_stop_due(struct env_job *job)
     struct front *front = LIST_ITEM(job, struct front, stop);
 
     front->is_stopping = true;
+    if (front->drain.timer != NULL) {
+        front_drain_finish(front);
+    }
     env_listener_destroy(&front->listener);
     while (!list_is_empty(&front->connections)) {
         front_connection_end(front_connection_of(front->connections.next));

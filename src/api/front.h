@@ -29,6 +29,9 @@
 #define FRONT_REQUEST_MS 30000
 #define FRONT_IDLE_MS 180000
 #define FRONT_STALL_MS 60000
+#define FRONT_DRAIN_MS 20000 /* systemd kills a server 30 s after its SIGTERM. */
+#define FRONT_DRAIN_STREAMS_MS 2000
+#define FRONT_DRAIN_IDLE_MS 500
 
 struct front;
 
@@ -111,6 +114,15 @@ struct front_webhook_job {
 
 /* From the thread that calls front_stop(), and not after that. */
 void front_call_webhooks(struct front *front, struct front_webhook_job *job);
+
+/*
+ * From the thread that calls front_stop(), once and before that: stop listening, fail /readyz, and
+ * close each connection after its response, or once it has been idle for FRONT_DRAIN_IDLE_MS.
+ * Watches end within FRONT_DRAIN_STREAMS_MS, and the streams of containers get that long.
+ * `on_drained` is called in the world `home` when no other request is left, at the latest after
+ * FRONT_DRAIN_MS or front_stop(), and before `on_stopped`.
+ */
+void front_drain(struct front *front, struct env *home, void (*on_drained)(void *data), void *data);
 
 /* Any thread, once: close everything; `on_stopped` is called in the world `home` when the core owes
  * no answer any more. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "api/front_impl.h"
+#include "api/front_connection_impl.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,29 +16,6 @@
 #include "base/trace.h"
 #include "base/uninitialized.h"
 #include "security/rotation/retired_peer.h"
-
-/*
- *   HEAD ──▶ BODY ──▶ WORKING ──▶ REPLYING ──▶ IDLE ──▶ HEAD
- *    │        │          └──────▶ STREAMING ──▶ REPLYING
- *    ├────────┴──────────────────▶ REPLYING ──▶ LINGERING ──▶ CLOSED
- *    └──▶ STREAMS ─────────────────────────────────▲
- *
- * Any of them may go to CLOSED. IDLE: nothing of the next request is here. LINGERING: the answer is
- * on its way, what still arrives is thrown away, so that TCP does not throw away the answer (RFC
- * 9112, 9.6). STREAMS: the connection speaks HTTP/2, see front_streams.h.
- */
-enum phase {
-    HEAD,
-    BODY,
-    WORKING,
-    STREAMING,
-    REPLYING,
-    IDLE,
-    STREAMS,
-    LINGERING,
-    CLOSED,
-    PHASE_COUNT
-};
 
 #define TO(phase) (1u << (phase))
 static const unsigned moves[PHASE_COUNT] = {
@@ -57,32 +34,6 @@ enum {
     INPUT_MAX = 512 << 10,   /* Plaintext that waits to be looked at. */
     INPUT_PAUSE = 128 << 10, /* From here on nothing more is read. */
     LINGER_MS = 2000
-};
-
-struct front_connection {
-    struct list link; /* In front.connections. */
-    struct front *front;
-    struct front_line line;
-    struct buffer input;  /* Plaintext. */
-    struct buffer upload; /* Of the request's body, what the exchange did not take yet. */
-    enum phase phase;
-    struct exchange *exchange;
-    struct front_streams *streams; /* With HTTP/2. */
-    uint64_t streams_begun;        /* When we looked last. */
-    struct http_body request_body;
-    uint64_t deadline_ms; /* Of the present phase; 0: none. */
-    bool keeps_alive;
-    bool is_chunked;   /* The answer that streams, in chunks. */
-    bool is_patient;   /* The client may take all the time it wants. */
-    bool is_uploading; /* The request's body goes to the exchange as it comes. */
-    bool is_identified;
-    bool is_advancing;
-    bool is_paused;
-    bool is_resting; /* Others have their turn, then `rest` sends more. */
-    struct env_job rest;
-    size_t held;         /* Of core_held(). */
-    const char *refusal; /* Why the client's certificate is not accepted, or NULL. */
-    char source[ENV_ADDRESS_MAX];
 };
 
 static void advance(struct front_connection *connection);
@@ -223,6 +174,7 @@ static void write_head(struct front_connection *connection, bool is_stream)
     uint64_t wall_ms = env_wall_ms(connection->front->env);
 
     connection->keeps_alive = connection->keeps_alive && !connection->is_uploading &&
+                              !connection->front->drain.closes_connections &&
                               !core_is_unhealthy(connection->front->core);
     if (front_head_write(exchange_reply(connection->exchange), is_stream, connection->keeps_alive,
             wall_ms, &connection->line.plain) != ERR_OK) {

@@ -16,6 +16,16 @@
 #define FRONT_LATE_TEXT "the request did not arrive within 30 seconds"
 _Static_assert(FRONT_REQUEST_MS == 30000, "FRONT_LATE_TEXT tells it");
 
+struct front_drain {
+    struct env_timer *timer; /* NULL unless it is in progress. */
+    uint64_t begun_ms;
+    bool closes_connections;
+    struct env *home;
+    void (*on_drained)(void *data);
+    void *data;
+    struct env_job begin, done;
+};
+
 struct front {
     struct env *env;
     struct core *core;
@@ -27,6 +37,7 @@ struct front {
     struct exchange_shared shared;
     struct list connections;
     struct beacon connections_count; /* Also those that wait for their last writes. */
+    struct front_drain drain;
     bool is_stopping;
     bool has_stopped;
     struct env *home;
@@ -54,6 +65,12 @@ void front_drop_reply(struct exchange *exchange);
 /* Whether all connections hold so much that a body, of which `size` bytes are here, must not go on.
  * Small ones may. */
 bool front_is_full(const struct front *front, size_t size);
+
+static inline void front_drain_finish(struct front *front)
+{
+    env_timer_destroy(&front->drain.timer);
+    env_post(front->drain.home, &front->drain.done);
+}
 
 struct front_connection;
 

@@ -657,6 +657,23 @@ void front_streams_review(struct front_streams *streams)
     pump(streams);
 }
 
+bool front_streams_drain(struct front_streams *streams,
+    bool (*is_awaited)(const struct exchange *exchange, uint64_t elapsed_ms), uint64_t elapsed_ms)
+{
+    /* Unlike a final GOAWAY, this refuses no stream that is on its way (RFC 9113, 6.8). */
+    if (!streams->is_draining) {
+        streams->is_draining = nghttp2_submit_shutdown_notice(streams->session) == 0;
+    }
+    pump(streams);
+    release_all(&streams->closed);
+    for (struct list *link = streams->all.next; link != &streams->all; link = link->next) {
+        if (is_awaited(LIST_ITEM(link, struct stream, link)->exchange, elapsed_ms)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void front_streams_end(struct front_streams *streams)
 {
     (void)nghttp2_session_terminate_session(streams->session, NGHTTP2_NO_ERROR);

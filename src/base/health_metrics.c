@@ -15,7 +15,7 @@ void health_metrics_record(struct health_metrics *metrics, enum health_endpoint 
 static void begin_sample(struct metric_text *text, const char *name, size_t index)
 {
     static const char *const endpoints[HEALTH_ENDPOINTS] = {"healthz", "livez", "readyz"};
-    static const char *const checks[HEALTH_CHECKS] = {"ping", "log", "informer-sync"};
+    static const char *const checks[HEALTH_CHECKS] = {"ping", "log", "informer-sync", "shutdown"};
 
     metric_text_begin(text, name, "");
     metric_text_label(text, "name", bytes_of_string(checks[index % HEALTH_CHECKS]));

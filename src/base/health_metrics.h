@@ -12,7 +12,7 @@
 #include "base/buffer.h"
 
 enum health_endpoint { HEALTH_HEALTHZ, HEALTH_LIVEZ, HEALTH_READYZ, HEALTH_ENDPOINTS };
-enum health_check { HEALTH_PING, HEALTH_LOG, HEALTH_INFORMER_SYNC, HEALTH_CHECKS };
+enum health_check { HEALTH_PING, HEALTH_LOG, HEALTH_INFORMER_SYNC, HEALTH_SHUTDOWN, HEALTH_CHECKS };
 
 struct health_metrics {
     struct health_results {

@@ -74,7 +74,8 @@ struct api_host {
     struct seal_keeper *seals;
     struct log_core core;
     struct api_front fronts[FRONTS];
-    unsigned fronts_running;
+    unsigned fronts_running, fronts_draining;
+    void (*on_drained)(void *data);
     void (*on_stopped)(void *data);
     void *data;
     struct default_objects defaults;
@@ -687,6 +688,25 @@ enum err api_host_write_metrics(const struct api_host *host, struct buffer *out)
 void api_host_call_webhooks(struct api_host *host, struct front_webhook_job *job)
 {
     front_call_webhooks(host->fronts[ASIDE].front, job);
+}
+
+static void on_front_drained(void *data)
+{
+    struct api_host *host = data;
+
+    if (--host->fronts_draining == 0) {
+        host->on_drained(host->data);
+    }
+}
+
+void api_host_drain(struct api_host *host, void (*on_drained)(void *data), void *data)
+{
+    host->on_drained = on_drained;
+    host->data = data;
+    host->fronts_draining = EVALUATOR;
+    for (unsigned i = 0; i < EVALUATOR; i++) {
+        front_drain(host->fronts[i].front, host->options.env, on_front_drained, host);
+    }
 }
 
 /* Those without connections may still owe the others an answer: they end last, in their order. */

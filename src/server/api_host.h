@@ -103,6 +103,10 @@ void api_host_lead(struct api_host *host);
 /* Have an API thread make webhook calls for the controllers; not after api_host_stop(). */
 void api_host_call_webhooks(struct api_host *host, struct front_webhook_job *job);
 
+/* Let the clients finish (front_drain()), and call `on_drained`, later. At most once, and not
+ * after api_host_stop(). */
+void api_host_drain(struct api_host *host, void (*on_drained)(void *data), void *data);
+
 /* Close everything and call `on_stopped`, later. Once. */
 void api_host_stop(struct api_host *host, void (*on_stopped)(void *data), void *data);
 

@@ -72,7 +72,8 @@ struct server_options {
 MUST_USE enum err server_create(struct env *env, const struct server_options *options,
     struct server **out_server, struct error *error);
 
-/* Hand leadership over where that is possible, answer what is under way, and stop. */
+/* Hand leadership over where that is possible, let the API's clients finish, and stop. A second
+ * call does not wait for the clients. */
 void server_stop(struct server *server);
 
 /* After on_stopped: whether it stopped because of damage that a new start repairs. */

@@ -82,12 +82,15 @@ struct server {
     struct reactor_host *reactors;
     struct env_timer *timer; /* Drives the shutdown. */
     struct replica_change transfer;
-    bool is_transferring;
+    bool is_stopping, is_transferring, is_draining;
     struct error error; /* Why the server is stopping. */
 };
 
 /* Stop because of `error`, unless the server is already stopping. */
 void server_fail(struct server *server, const struct error *error);
+
+/* The callback of `timer`, whose data is the server. */
+void server_end(void *data);
 
 /* Restore the state, and start serving when that is done. The server's identity must be known. */
 MUST_USE enum err server_restore(struct server *server, struct error *error);

@@ -710,7 +710,8 @@ static void health_is_told_check_by_check(void **cmocka_state)
     struct api_rig *rig = *cmocka_state;
 
     assert_health(cmocka_state, "/readyz?verbose&exclude=log&exclude=nope", 200,
-        "[+]ping ok\n[+]log excluded: ok\n[+]informer-sync ok\nwarn: some health checks cannot be "
+        "[+]ping ok\n[+]log excluded: ok\n[+]informer-sync ok\n[+]shutdown ok\n"
+        "warn: some health checks cannot be "
         "excluded: no matches for \"nope\"\nreadyz check passed\n");
     assert_health(cmocka_state, "/livez?verbose", 200, "[+]ping ok\nlivez check passed\n");
     assert_health(cmocka_state, "/livez/ping", 200, "ok");
@@ -718,7 +719,8 @@ static void health_is_told_check_by_check(void **cmocka_state)
     ask_only(cmocka_state, "GET", "/livez/log", "", 404);
     rig->read_refusal = ERR_NO_LEADER;
     assert_health(cmocka_state, "/readyz?exclude=log", 500,
-        "[+]ping ok\n[+]log excluded: ok\n[-]informer-sync failed: reason withheld\nreadyz check "
+        "[+]ping ok\n[+]log excluded: ok\n[-]informer-sync failed: reason withheld\n"
+        "[+]shutdown ok\nreadyz check "
         "failed\n");
     ask_only(cmocka_state, "GET", "/readyz/log", "", 500);
     assert_health(cmocka_state, "/livez", 200, "ok");

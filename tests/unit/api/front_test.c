@@ -271,6 +271,99 @@ static void a_front_stops_while_a_client_waits(void **cmocka_state)
     api_rig_deinit(&rig);
 }
 
+#define POST_START "POST /api/v1/namespaces HTTP/1.1\r\nContent-Length: 25\r\n\r\n{"
+
+static void on_drained(void *data)
+{
+    *(bool *)data = true;
+}
+
+static void a_drain_finishes_requests_and_closes_the_rest(void **cmocka_state)
+{
+    struct speaker idle, busy, writer;
+    struct api_rig rig;
+    bool is_drained = false;
+    (void)cmocka_state;
+
+    api_rig_init_simulated(&rig);
+    speaker_init(&idle, &rig);
+    say(&rig, &idle, "GET /readyz HTTP/1.1\r\n\r\n", 1000);
+    speaker_init(&writer, &rig);
+    say(&rig, &writer, POST_START, 1000);
+    speaker_init(&busy, &rig);
+    say(&rig, &busy, "GET /readyz HTTP/1.1\r\n\r\n", 100);
+    assert_heard(&busy, "HTTP/1.1 200 ");
+    front_drain(rig.front, rig.world.env, on_drained, &is_drained);
+    api_rig_run_for(&rig, 200);
+    assert_true(idle.is_closed);
+    assert_false(busy.is_closed);
+    say(&rig, &busy, "GET /readyz HTTP/1.1\r\n\r\n", 10000);
+    assert_heard(&busy, "[-]shutdown failed");
+    assert_heard(&busy, "Connection: close");
+    assert_false(is_drained);
+    say(&rig, &writer, "\"metadata\":{\"name\":\"a\"}}", 500);
+    assert_heard(&writer, "HTTP/1.1 201 ");
+    assert_true(is_drained);
+    speaker_deinit(&idle);
+    speaker_deinit(&busy);
+    speaker_deinit(&writer);
+    api_rig_deinit(&rig);
+}
+
+static void a_drain_ends_at_its_limit_or_at_the_stop(void **cmocka_state)
+{
+    (void)cmocka_state;
+    for (int waits = 0; waits < 2; waits++) {
+        struct speaker writer;
+        struct api_rig rig;
+        bool is_drained = false;
+
+        api_rig_init_simulated(&rig);
+        speaker_init(&writer, &rig);
+        say(&rig, &writer, POST_START, 100);
+        front_drain(rig.front, rig.world.env, on_drained, &is_drained);
+        api_rig_run_for(&rig, FRONT_DRAIN_MS - 200);
+        assert_false(is_drained);
+        if (waits) {
+            api_rig_run_for(&rig, 400);
+        } else {
+            api_rig_restart(&rig, NULL);
+        }
+        assert_true(is_drained);
+        speaker_deinit(&writer);
+        api_rig_deinit(&rig);
+    }
+}
+
+static void a_drain_ends_watches_one_after_another(void **cmocka_state)
+{
+    struct speaker watchers[60];
+    struct api_rig rig;
+    bool is_drained = false;
+    int ended = 0;
+    (void)cmocka_state;
+
+    api_rig_init_simulated(&rig);
+    for (int i = 0; i < 60; i++) {
+        speaker_init(&watchers[i], &rig);
+        say(&rig, &watchers[i], "GET /api/v1/namespaces?watch=true HTTP/1.1\r\n\r\n", 100);
+        buffer_clear(&watchers[i].text);
+    }
+    front_drain(rig.front, rig.world.env, on_drained, &is_drained);
+    api_rig_run_for(&rig, 130);
+    for (int i = 0; i < 60; i++) {
+        ended += watchers[i].text.size > 0;
+    }
+    assert_in_range(ended, 1, 30);
+    api_rig_run_for(&rig, FRONT_DRAIN_STREAMS_MS);
+    assert_true(is_drained);
+    for (int i = 0; i < 60; i++) {
+        assert_heard(&watchers[i], "0\r\n\r\n"); /* The last chunk: it was not cut. */
+        speaker_deinit(&watchers[i]);
+    }
+    api_rig_deinit(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +376,9 @@ int main(void)
         cmocka_unit_test(a_request_that_comes_too_slowly_is_told_so),
         cmocka_unit_test(a_stream_that_comes_too_slowly_is_told_so_and_others_go_on),
         cmocka_unit_test(a_front_stops_while_a_client_waits),
+        cmocka_unit_test(a_drain_finishes_requests_and_closes_the_rest),
+        cmocka_unit_test(a_drain_ends_at_its_limit_or_at_the_stop),
+        cmocka_unit_test(a_drain_ends_watches_one_after_another),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Stops a server: on request, after a handover and a drain; after a failure, at once. */
+#include "server/server_impl.h"
+
+#include "base/check.h"
+#include "base/trace.h"
+
+enum {
+    TRANSFER_MS = 2000,
+    LINGER_MS = 100, /* For last answers to leave. */
+};
+
+void server_end(void *data)
+{
+    struct server *server = data;
+
+    CHECK(server->phase == LEAVING);
+    server->phase = STOPPED;
+    server->options.on_stopped(server->options.data, &server->error);
+}
+
+static void on_api_stopped(void *data)
+{
+    struct server *server = data;
+
+    env_timer_start(server->timer, LINGER_MS, 0);
+}
+
+/* Stop all work. on_stopped follows when the last responses have been sent. */
+static void leave(struct server *server)
+{
+    if (server->porter != NULL) {
+        porter_close(server->porter);
+    }
+    metrics_http_destroy(&server->http);
+    if (server->desk != NULL) {
+        desk_stop(server->desk);
+    }
+    server->phase = LEAVING;
+    if (server->reactors != NULL) {
+        reactor_host_stop(server->reactors);
+    }
+    history_hosts_close(&server->record);
+    api_registrar_close(server->registrar);
+    level_keeper_close(server->levels);
+    config_keeper_close(server->config);
+    quota_alert_close(server->quota);
+    server_events_close(server->events);
+    backup_fetcher_close(server->backup_fetcher);
+    backup_rebuilder_close(server->backup_rebuilder);
+    backup_shipper_close(server->backup);
+    if (server->api != NULL) {
+        api_host_stop(server->api, on_api_stopped, server);
+        return;
+    }
+    env_timer_start(server->timer, server->desk != NULL ? LINGER_MS : 0, 0);
+}
+
+void server_fail(struct server *server, const struct error *error)
+{
+    if (server->phase == LEAVING || server->phase == STOPPED) {
+        return;
+    }
+    server->error = *error;
+    leave(server);
+}
+
+static void leave_if_ready(struct server *server)
+{
+    if (server->phase != LEAVING && server->phase != STOPPED && !server->is_transferring &&
+        !server->is_draining) {
+        leave(server);
+    }
+}
+
+static void on_drained(void *data)
+{
+    struct server *server = data;
+
+    server->is_draining = false;
+    leave_if_ready(server);
+}
+
+static void on_transferred(struct replica_change *change, const struct error *error)
+{
+    struct server *server = LIST_ITEM(change, struct server, transfer);
+
+    server->is_transferring = false;
+    if (error->code != ERR_OK) {
+        trace(TRACE_WARNING, "server", "cannot transfer leadership: %s", error->text);
+    }
+    leave_if_ready(server);
+}
+
+static bool may_hand_over(const struct server *server)
+{
+    struct replica_status status;
+    uint32_t others = 0;
+
+    replica_status(server->replica, &status);
+    for (uint32_t i = 0; i < status.members_count; i++) {
+        others += status.members[i].is_voter && status.members[i].id != status.id &&
+                  peers_is_up(server->peers, status.members[i].id);
+    }
+    return status.role == REPLICA_LEADER && others > 0;
+}
+
+void server_stop(struct server *server)
+{
+    const bool begins = server->phase == SERVING && !server->is_stopping;
+
+    server->is_stopping = true;
+    server->is_draining = begins && server->api != NULL;
+    if (server->is_draining) {
+        api_host_drain(server->api, on_drained, server);
+    }
+    if (begins && may_hand_over(server)) {
+        server->transfer = (struct replica_change){
+            .kind = REPLICA_TRANSFER, .timeout_ms = TRANSFER_MS, .on_done = on_transferred};
+        server->is_transferring = replica_change(server->replica, &server->transfer) == ERR_OK;
+    }
+    leave_if_ready(server);
+}
