@@ -269,6 +269,16 @@ static void on_inquired(struct core_inquiry *inquiry)
     buffer_deinit(&answer);
 }
 
+static void limit_time(struct requester *requester, const struct exchange *exchange)
+{
+    const struct exchange_meter *meter = &exchange->errand.meter;
+    const uint64_t half_ms = (meter->deadline_ms - meter->begun_ms) / 2;
+
+    requester->env = exchange->shared->env;
+    requester->budget_ms = half_ms < EXCHANGE_METER_QUERY_MS ? half_ms : EXCHANGE_METER_QUERY_MS;
+    requester->deadline_ms = meter->deadline_ms;
+}
+
 void exchange_run_query(
     struct exchange *exchange, struct core_inquiry *inquiry, void (*on_step)(struct exchange *))
 {
@@ -279,7 +289,7 @@ void exchange_run_query(
         inquiry->requester.is_rollback =
             inquiry->question.verb == QUERY_HISTORY &&
             (inquiry->question.request.revision != 0 || inquiry->question.request.release.size > 0);
-        exchange_meter_limit_query(exchange, &inquiry->requester);
+        limit_time(&inquiry->requester, exchange);
         inquiry->data = exchange;
         inquiry->on_done = on_inquired;
         core_inquire(exchange->shared->core, exchange->shared->env, inquiry);

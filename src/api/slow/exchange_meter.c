@@ -105,15 +105,6 @@ struct meter *exchange_meter_renew(struct exchange *exchange)
     return meter->should_stop != NULL ? meter : NULL;
 }
 
-void exchange_meter_limit_query(const struct exchange *exchange, struct requester *requester)
-{
-    const uint64_t half_ms = timeout_ms(exchange) / 2;
-
-    requester->env = exchange->shared->env;
-    requester->budget_ms = half_ms < EXCHANGE_METER_QUERY_MS ? half_ms : EXCHANGE_METER_QUERY_MS;
-    requester->deadline_ms = exchange->errand.meter.deadline_ms;
-}
-
 bool exchange_meter_check(struct exchange *exchange)
 {
     if (is_overdue(exchange)) {

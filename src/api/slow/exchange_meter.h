@@ -11,7 +11,6 @@
 #define API_SLOW_EXCHANGE_METER_H
 
 #include "api/exchange.h"
-#include "api/history/requester.h"
 #include "base/meter.h"
 
 /* Evaluation steps per write, after which the request moves to the next thread. */
@@ -47,9 +46,6 @@ void exchange_meter_begin(
 /* Reset the step count for the request's next write, and return its meter. Returns NULL if the
  * request is not metered. */
 struct meter *exchange_meter_renew(struct exchange *exchange);
-
-/* Give a history query of this metered request its budget and its deadline. */
-void exchange_meter_limit_query(const struct exchange *exchange, struct requester *requester);
 
 /* Returns false, after sending an error response, if the deadline has passed or the client has
  * disconnected. */

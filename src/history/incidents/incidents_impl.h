@@ -181,11 +181,9 @@ struct object *incidents_next(struct incident_cursor *cursor);
 struct service_path_namespace incidents_network_of(
     const struct object_map *objects, struct bytes name, struct tree *tree);
 
-/*
- * If the object created at revision `created` replaced a recently deleted one, return a reference
+/* If the object created at revision `created` replaced a recently deleted one, return a reference
  * to the old object and set `out_deleted` to the revision at which its deletion began. Otherwise
- * return NULL.
- */
+ * return NULL. */
 struct object *incidents_replaced(
     struct incident_search *search, struct bytes key, uint64_t created, uint64_t *out_deleted);
 

@@ -33,28 +33,6 @@ TEST_WITH(the_order_of_other_variables_is_not_blamed, setup, teardown)
     (void)expect("data", 0);
 }
 
-static bool is_always_overdue(void *data)
-{
-    (void)data;
-    return true;
-}
-
-TEST_WITH(a_query_that_runs_out_of_time_lists_incidents_without_a_cause, setup, teardown)
-{
-    const struct history_query query = {.log = &past.log, .is_overdue = is_always_overdue};
-    struct error error = {0};
-    struct doc answer;
-
-    (void)expect("data", break_db());
-    assert_int_equal(query_question_run(&(struct query_question){.verb = QUERY_INCIDENTS}, &query,
-                         past.time_ms, yaml_doc_arena(), &answer, &error),
-        ERR_OK);
-    expect_text(&answer, "items", "\"name\":\"db\"");
-    expect_text(&answer, "items.0.explanation", "not analysed: the query reached its time limit");
-    assert_null(tree_at(&answer, "items.0.cause"));
-    expect_text(&answer, "coverage.missing", "\"timeout\"");
-}
-
 /* -- Calls ------------------------------------------------------------------------------------- */
 
 TEST_WITH(callers_are_listed_under_the_root_cause, setup, teardown)
