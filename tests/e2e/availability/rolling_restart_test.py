@@ -14,18 +14,20 @@ import threading
 from tests import ROOT
 from tests.e2e import server_group
 from tests.e2e.server_group import expect
+from tests.programs.harness import free_port
 from tests.support import https
 from tests.support.polling import TIMEOUT_S, wait_for
 
-ENDPOINT = "127.0.0.10:6443"
 MAPS = "/api/v1/namespaces/default/configmaps"
 PAUSE_S = 0.02
 
 
 @contextlib.contextmanager
 def load_balancer(group):
+    """Yields its port."""
+    port = free_port()
     text = (ROOT / "docs/examples/haproxy.cfg").read_text(encoding="utf-8")
-    for old, new in ((":6443\n    default_backend", ENDPOINT + "\n    default_backend"),
+    for old, new in ((":6443\n    default_backend", ":%d\n    default_backend" % port),
                      ("10.0.0.", "127.0.0."),
                      ("/etc/haproxy/reckon-ca.crt", group.data(1) + "/pki/ca.crt")):
         expect(old in text, "the sample has " + old)
@@ -34,9 +36,9 @@ def load_balancer(group):
         file.write(text)
     with subprocess.Popen(["haproxy", "-db", "-f", file.name]) as haproxy:
         try:
-            wait_for("HAProxy forwards", lambda: https.Client(ENDPOINT, group.tls).request(
+            wait_for("HAProxy forwards", lambda: https.Client(port, group.tls).request(
                 "GET", "/readyz")[0] == 200)
-            yield
+            yield port
         finally:
             haproxy.kill()
 
@@ -44,9 +46,9 @@ def load_balancer(group):
 class Writer(threading.Thread):
     """Creates ConfigMaps over one HTTP/1.1 connection at a time."""
 
-    def __init__(self, group, prefix):
+    def __init__(self, group, port, prefix):
         super().__init__(daemon=True)
-        self.client, self.prefix = https.Client(ENDPOINT, group.tls), prefix
+        self.client, self.prefix = https.Client(port, group.tls), prefix
         self.created, self.failures, self.is_done = [], [], threading.Event()
 
     def create(self, name):
@@ -86,8 +88,8 @@ def main():
     server_group.enter()
     with server_group.memory_folder() as folder, server_group.Group(sys.argv[1], folder) as group:
         group.begin(3)
-        with load_balancer(group):
-            writers = [Writer(group, "client-%d" % number) for number in range(6)]
+        with load_balancer(group) as port:
+            writers = [Writer(group, port, "client-%d" % number) for number in range(6)]
             for writer in writers:
                 writer.start()
             for number in (1, 2, 3):
