@@ -382,7 +382,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor node_health_reactor = {.name = "node-controller",
-    .version = 5,
+    .version = 6,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .on_heard = on_heard,

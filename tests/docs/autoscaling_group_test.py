@@ -6,6 +6,7 @@
 """
 
 import json
+import os
 import sys
 import tempfile
 
@@ -21,10 +22,11 @@ HOLD = "while [ -e /log/hold ]; do sleep 1; done;"
 
 
 def pod_spec(name, on_stop="", **fields):
+    """A pod with a writable hostPath would stay on its node, so /log/stops is a FIFO."""
     return {"containers": [{
         "name": "main", "image": lab.IMAGE + "plain", "command": [
             "/twin/sh", "-c", SCRIPT % (on_stop, name)],
-        "volumeMounts": [{"name": "log", "mountPath": "/log"}]}],
+        "volumeMounts": [{"name": "log", "mountPath": "/log", "readOnly": True}]}],
         "volumes": [{"name": "log", "hostPath": {"path": "/var/log"}}], **fields}
 
 
@@ -39,6 +41,7 @@ OBJECTS = [
     {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "high"},
      "value": 10},
     workload("Deployment", "web", pod_spec("web", HOLD, terminationGracePeriodSeconds=300)),
+    workload("Deployment", "queue", pod_spec("queue", volumes=[{"name": "log", "emptyDir": {}}])),
     workload("StatefulSet", "db", pod_spec("db", priorityClassName="high")),
     {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "bare", "labels": {"app": "bare"}},
      "spec": pod_spec("bare")}]
@@ -79,7 +82,7 @@ def boot(server, machine):
 
 
 def begin_shutdown(machine):
-    machine.run(": >/var/log/stops; systemctl kill --kill-whom=main --signal=USR1 reckon-agent")
+    machine.run("systemctl kill --kill-whom=main --signal=USR1 reckon-agent")
 
 
 def a_single_machine_keeps_its_pods(server, machine):
@@ -88,23 +91,26 @@ def a_single_machine_keeps_its_pods(server, machine):
     machine.run("systemctl stop reckon-agent")
     machine.run("sed -i 's/^provider-id: .*/provider-id: other/' /etc/reckon/agent.yaml; "
                 "systemctl start reckon-agent")
-    await_ready(server, web=machine.name, db=machine.name, bare=machine.name)
+    await_ready(server, web=machine.name, db=machine.name, bare=machine.name, queue=machine.name)
     assert pods(server) == before
     server.wait("kubectl get events | grep 'ProviderIDNotApplied.*another ID'")
 
 
 def pods_move_at_a_shutdown(server, machine, other):
     """The old pod of web is held while it stops, and db has a higher priority."""
-    machine.run("touch /var/log/hold")
+    machine.run("touch /var/log/hold; mkfifo /var/log/stops")
+    stops = os.open(machine.path("/var/log/stops"), os.O_RDWR | os.O_NONBLOCK)
+    os.write(stops, b"start\n")  # The first read must find something.
     begin_shutdown(machine)
     await_ready(server, web=other.name)
     assert "deletionTimestamp" in get(server, "pod db-0")["metadata"]
-    assert "db" not in machine.path("/var/log/stops").read_text()
+    assert b"db" not in os.read(stops, 4096)
     machine.run("rm /var/log/hold; systemctl stop reckon-agent")
-    assert machine.path("/var/log/stops").read_text().split()[-1] == "db"
+    assert os.read(stops, 4096).split()[-1] == b"db"
+    os.close(stops)
     await_ready(server, web=other.name, db=other.name)
     assert sorted(pods(server).values()) == [
-        ("bare", machine.name), ("db", other.name), ("web", other.name)]
+        ("bare", machine.name), ("db", other.name), ("queue", machine.name), ("web", other.name)]
 
 
 def a_new_machine_gets_the_name_of_a_deleted_node(server, dead, alive, new):
@@ -132,7 +138,7 @@ def main():
         boot(server, first)
         server.path("/root/objects").write_text("\n".join(map(json.dumps, OBJECTS)))
         server.run("kubectl create -f objects")
-        await_ready(server, web=first.name, db=first.name, bare=first.name)
+        await_ready(server, web=first.name, db=first.name, bare=first.name, queue=first.name)
         a_single_machine_keeps_its_pods(server, first)
         boot(server, second)
         pods_move_at_a_shutdown(server, first, second)

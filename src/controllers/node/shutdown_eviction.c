@@ -106,6 +106,37 @@ static bool tolerates_unready_node(const struct doc *pod)
     return false;
 }
 
+static bool may_write(const struct doc *containers, struct bytes volume)
+{
+    FOR_EACH (container, containers) {
+        FOR_EACH (mount, GET_LIST(container, Container.volumeMounts)) {
+            if (bytes_are_equal(GET_TEXT(mount, VolumeMount.name), volume) &&
+                !GET_BOOL(mount, VolumeMount.readOnly)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Whether the pod may have data that outlasts a reboot, and that its replacement would not get. */
+static bool has_own_data(const struct doc *pod)
+{
+    FOR_EACH (volume, GET_LIST(pod, Pod.spec.volumes)) {
+        const struct bytes name = GET_TEXT(volume, Volume.name);
+
+        if ((HAS(volume, Volume.emptyDir) && GET_TEXT(volume, Volume.emptyDir.medium).size == 0) ||
+            HAS(volume, Volume.ephemeral) ||
+            (HAS(volume, Volume.csi) && !GET_BOOL(volume, Volume.csi.readOnly)) ||
+            (HAS(volume, Volume.hostPath) &&
+                (may_write(GET_LIST(pod, Pod.spec.containers), name) ||
+                    may_write(GET_LIST(pod, Pod.spec.initContainers), name)))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether the template of a built-in controller names a node. */
 static bool is_pinned(const struct view *view, const struct object *pod,
     const struct object_owner *controller, struct arena *arena)
@@ -192,6 +223,9 @@ static enum err read_affinities(const struct view *view, struct bytes namespace,
         }
         if (claim.volume.size > 0) {
             TRY(volume_claim_volume(view, claim.volume, arena, &volume));
+            if (HAS(&volume, PersistentVolume.spec.hostPath)) {
+                return ERR_UNSUPPORTED; /* Its data is on this node, whatever its affinity says. */
+            }
             TRY(volume_claim_node_affinity(
                 &volume, arena, &affinities->items[affinities->count++]));
         }
@@ -236,7 +270,8 @@ static enum err can_move(struct pass *pass, const struct object *object, bool *o
     if (!object_peek_controller(object, &controller) ||
         object_doc_of(object, builtin_kind(KIND_POD), 0, &arena, &pod) != ERR_OK ||
         !condition_is_true(&pod, "PodScheduled") || is_failed_by_agent(&pod) ||
-        tolerates_unready_node(&pod) || is_pinned(view, object, &controller, &arena) ||
+        has_own_data(&pod) || tolerates_unready_node(&pod) ||
+        is_pinned(view, object, &controller, &arena) ||
         read_affinities(view, lookup_key(object).namespace, &pod, &arena, &affinities) != ERR_OK) {
         return ERR_OK;
     }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The part of the node controller that deletes pods from a node whose agent is shutting down, so
- * that their controllers replace them at once. A pod stays if no other node could run it
- * (docs/internals/decisions/0130-node-shutdown-and-addresses.md).
+ * that their controllers replace them at once. A pod stays if it would lose data, or if no other
+ * node could run it (docs/internals/decisions/0130-node-shutdown-and-addresses.md).
  *
  * Thread   any: pure functions.
  */

@@ -14,15 +14,19 @@
 #define TOLERATES(rest)                                                                            \
     "tolerations: [{key: node.kubernetes.io/not-ready, operator: Exists, " rest "}]"
 #define CLAIM "volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]"
+#define VOLUME(source) "volumes: [{name: v, " source "}]"
+#define HOST_PATH VOLUME("hostPath: {path: /srv}")
 #define TAINT(effect) "taints: [{key: a, effect: " effect "}]"
 
 /* NULL leaves a part as in the case in which the pod is deleted. */
 struct scenario {
     const char *owner, *spec, *status; /* Of the pod. */
+    const char *mount;                 /* Of its container. */
     const char *template;              /* Of its ReplicaSet. */
     const char *reason;                /* Of its node. */
     const char *other_spec, *other_ready;
     const char *volume_zone; /* The other node is in zone b. */
+    const char *volume_source;
     bool is_deleted;
 };
 
@@ -41,15 +45,15 @@ static void put_other_node(const char *spec, const char *ready)
                   spec, ready));
 }
 
-static void put_volume(const char *zone)
+static void put_volume(const char *zone, const char *source)
 {
     crew_rig_put(&rig, "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, "
                        "spec: {volumeName: disk}, status: {phase: Bound}}");
     crew_rig_put(&rig,
         PRINTED("{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk}, spec: "
                 "{nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: zone, "
-                "operator: In, values: [%s]}]}]}}}}",
-            zone));
+                "operator: In, values: [%s]}]}]}}, %s}}",
+            zone, source));
 }
 
 static void shut_down(const struct scenario *scenario)
@@ -59,16 +63,16 @@ static void shut_down(const struct scenario *scenario)
     crew_rig_lead(&rig, reactors, 1);
     put_other_node(or_default(scenario->other_spec, ""), or_default(scenario->other_ready, "True"));
     if (scenario->volume_zone != NULL) {
-        put_volume(scenario->volume_zone);
+        put_volume(scenario->volume_zone, or_default(scenario->volume_source, "csi: {driver: d}"));
     }
     crew_rig_put(&rig, PRINTED("{apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: set}, "
                                "spec: {template: {spec: {%s}}}}",
                            or_default(scenario->template, "")));
-    crew_rig_put(
-        &rig, PRINTED("{apiVersion: v1, kind: Pod, metadata: {name: p%s}, spec: {nodeName: spot, "
-                      "containers: [{name: c, image: i}], %s}, status: {%s}}",
-                  or_default(scenario->owner, OWNER), or_default(scenario->spec, "priority: 0"),
-                  or_default(scenario->status, RUNNING)));
+    crew_rig_put(&rig,
+        PRINTED("{apiVersion: v1, kind: Pod, metadata: {name: p%s}, spec: {nodeName: spot, "
+                "containers: [{name: c, image: i, volumeMounts: [%s]}], %s}, status: {%s}}",
+            or_default(scenario->owner, OWNER), or_default(scenario->mount, ""),
+            or_default(scenario->spec, "priority: 0"), or_default(scenario->status, RUNNING)));
     crew_rig_put(
         &rig, PRINTED("{apiVersion: v1, kind: Node, metadata: {name: spot}, status: {conditions: "
                       "[{type: Ready, status: 'False', reason: %s}]}}",
@@ -111,6 +115,22 @@ TEST(only_a_pod_that_can_be_replaced_elsewhere_is_deleted)
         {.spec = CLAIM},
         {.spec = CLAIM, .volume_zone = "a"},
         {.spec = CLAIM, .volume_zone = "b", .is_deleted = true},
+        {.spec = CLAIM, .volume_zone = "b", .volume_source = "hostPath: {path: /srv}"},
+        {.spec = VOLUME("emptyDir: {}")},
+        {.spec = VOLUME("emptyDir: {medium: Memory}"), .is_deleted = true},
+        {.spec = VOLUME("ephemeral: {volumeClaimTemplate: {spec: {}}}")},
+        {.spec = VOLUME("csi: {driver: d}")},
+        {.spec = VOLUME("csi: {driver: d, readOnly: true}"), .is_deleted = true},
+        {.spec = HOST_PATH, .mount = "{name: v, mountPath: /v}"},
+        {.spec = HOST_PATH
+            ", initContainers: [{name: s, image: i, volumeMounts: [{name: v, mountPath: /v}]}]"},
+        {.spec = HOST_PATH,
+            .mount = "{name: v, mountPath: /v, readOnly: true}",
+            .is_deleted = true},
+        {.spec = HOST_PATH, .mount = "{name: other, mountPath: /v}", .is_deleted = true},
+        {.spec = VOLUME("configMap: {name: m}"),
+            .mount = "{name: v, mountPath: /v}",
+            .is_deleted = true},
     };
 
     for (size_t i = 0; i < sizeof scenarios / sizeof scenarios[0]; i++) {
