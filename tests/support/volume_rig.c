@@ -54,7 +54,7 @@ void volume_rig_init(struct crew_rig *rig)
     put_node(rig, "n2");
     put_class(rig, "local", "reckon.dev/local", "WaitForFirstConsumer",
         ", creationTimestamp: \"2026-01-01T00:00:00Z\", annotations: "
-        "{storageclass.kubernetes.io/is-default-class: \"true\"}");
+        "{storageclass.kubernetes.io/is-default-class: \"true\", reckon.dev/trash-retention: 0s}");
     put_class(rig, "shelf", "kubernetes.io/no-provisioner", "Immediate", "");
     put_class(rig, "outside", "example.com/maker", "WaitForFirstConsumer", "");
 }

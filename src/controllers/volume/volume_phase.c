@@ -154,13 +154,14 @@ static bool is_removed(const struct pass *pass)
 }
 
 /* The time that the volume would spend in the trash. It is 0 for one that is already Released,
- * because the node may be erasing it. */
+ * because the node may be erasing it. A deleted Node makes no difference, because it may return. */
 static enum err find_retention(const struct pass *pass, int64_t *out_seconds)
 {
     const struct doc *volume = &pass->volume;
 
     *out_seconds = 0;
-    if (local_node_of(volume).size == 0 || is_removed(pass) ||
+    if (local_node_of(volume).size == 0 ||
+        TEXT_IS(volume, PersistentVolume.status.reason, VOLUME_BINDING_REMOVED) ||
         !TEXT_IS(volume, PersistentVolume.spec.persistentVolumeReclaimPolicy, "Delete") ||
         TEXT_IS(volume, PersistentVolume.status.phase, "Released")) {
         return ERR_OK;
@@ -273,7 +274,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_phase_reactor = {.name = "persistent-volume-controller",
-    .version = 4,
+    .version = 5,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

@@ -16,12 +16,12 @@ static const struct doc *setting_of(const struct doc *object)
     return doc_get(GET(object, Object.metadata.annotations), bytes_of_string(TRASH_RETENTION));
 }
 
-/* An older server may have stored an invalid value. That is no reason to erase data. */
-static int64_t seconds_of(struct bytes setting)
+/* A missing value is no reason to erase data, nor is an invalid one that an older server stored. */
+static int64_t seconds_of(const struct doc *setting)
 {
     uint64_t duration_ms = 0;
 
-    if (!text_read_duration(setting, &duration_ms)) {
+    if (setting == NULL || !text_read_duration(doc_bytes(setting), &duration_ms)) {
         (void)text_read_duration(bytes_of_string(TRASH_RETENTION_DEFAULT), &duration_ms);
     }
     return (int64_t)((duration_ms + MS_PER_S - 1) / MS_PER_S);
@@ -31,7 +31,7 @@ enum err trash_retention_of(
     const struct view *view, const struct doc *volume, struct arena *arena, int64_t *out_seconds)
 {
     struct bytes name = GET_TEXT(volume, PersistentVolume.spec.storageClassName);
-    const struct doc *setting = setting_of(volume), fallback = doc_text(TRASH_RETENTION_DEFAULT);
+    const struct doc *setting = setting_of(volume);
 
     if (setting == NULL && name.size > 0) {
         const struct object *class =
@@ -41,11 +41,9 @@ enum err trash_retention_of(
         if (class != NULL) {
             TRY(object_doc_of(class, builtin_kind(KIND_STORAGE_CLASS), 0, arena, &doc));
         }
-        /* The same mistake may have deleted the class and the claim. */
-        setting = class == NULL ? &fallback : setting_of(&doc);
+        setting = setting_of(&doc);
     }
-    *out_seconds =
-        setting == NULL || view_level(view) < LEVEL_0_7 ? 0 : seconds_of(doc_bytes(setting));
+    *out_seconds = view_level(view) < LEVEL_0_7 ? 0 : seconds_of(setting);
     return ERR_OK;
 }
 

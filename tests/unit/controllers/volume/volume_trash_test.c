@@ -94,6 +94,16 @@ TEST_WITH(a_volume_that_the_node_may_be_erasing_is_not_trashed, setup, teardown)
     assert_false(is_in_trash());
 }
 
+TEST_WITH(the_volume_of_a_deleted_node_is_trashed_until_it_expires, setup, teardown)
+{
+    crew_rig_drop(&rig, "nodes", "n1");
+    put_volume("Delete", "Bound");
+    assert_true(is_in_trash());
+    crew_rig_wait(&rig, 4 * HOUR_MS);
+    assert_int_equal(crew_rig_count(&rig, "trashedvolumes"), 0);
+    assert_int_equal(crew_rig_count(&rig, "persistentvolumes"), 0);
+}
+
 TEST_WITH(a_volume_that_an_administrator_recreates_is_not_erased, setup, teardown)
 {
     put_volume("Delete", "Bound");

@@ -28,7 +28,8 @@ TEST_WITH(the_volume_or_its_class_sets_the_retention, rollback_rig_setup, rollba
     rollback_rig_create("storageclasses/plain", "provisioner: reckon.dev/local");
     assert_int_equal(retention_of("local", ""), 86400);
     assert_int_equal(retention_of("deleted", ""), 86400);
-    assert_int_equal(retention_of("plain", ""), 0);
+    assert_int_equal(retention_of("plain", ""), 86400);
+    assert_int_equal(retention_of("''", ""), 86400);
     assert_int_equal(retention_of("plain", TRASH_RETENTION ": 1h30m"), 5400);
     assert_int_equal(retention_of("local", TRASH_RETENTION ": 0s"), 0);
 }

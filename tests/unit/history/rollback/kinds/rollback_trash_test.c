@@ -175,7 +175,7 @@ TEST_WITH(an_ephemeral_volume_skips_the_trash, setup, rollback_rig_teardown)
 static void turn_trash_off(void)
 {
     rollback_rig_patch("storageclasses/local",
-        "{\"metadata\":{\"annotations\":{\"reckon.dev/trash-retention\":null}}}");
+        "{\"metadata\":{\"annotations\":{\"reckon.dev/trash-retention\":\"0s\"}}}");
 }
 
 TEST_WITH(a_mounted_claim_is_rescued_without_a_trash_or_a_restart, setup, rollback_rig_teardown)
