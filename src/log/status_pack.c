@@ -6,7 +6,8 @@
 /* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA, 0.5.0
  * FIELDS_AUDIT, 0.6.0 FIELDS_REPAIR, 0.7.0 FIELDS_HEALTH. */
 enum {
-    FIELDS = 47,
+    FIELDS = 48,
+    FIELDS_GAPS = 47,
     FIELDS_RESERVE = 42,
     FIELDS_HISTORY = 41,
     FIELDS_CONTROLLERS = 36,
@@ -150,6 +151,7 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     pack_write_uint(&writer, record->backup.gaps.last_revision);
     pack_write_uint(&writer, record->backup.gaps.from_ms);
     pack_write_uint(&writer, record->backup.gaps.to_ms);
+    pack_write_bool(&writer, record->history.has_unreadable_states);
     return pack_writer_result(&writer);
 }
 
@@ -306,13 +308,17 @@ static uint32_t read_additions(
         known = FIELDS_RESERVE;
         record->has_reserve = pack_read_bool(reader);
     }
-    if (count >= FIELDS) {
-        known = FIELDS;
+    if (count >= FIELDS_GAPS) {
+        known = FIELDS_GAPS;
         record->backup.gaps.count = read_number(reader);
         record->backup.gaps.first_revision = read_number(reader);
         record->backup.gaps.last_revision = read_number(reader);
         record->backup.gaps.from_ms = read_number(reader);
         record->backup.gaps.to_ms = read_number(reader);
+    }
+    if (count >= FIELDS) {
+        known = FIELDS;
+        record->history.has_unreadable_states = pack_read_bool(reader);
     }
     return known;
 }

@@ -70,6 +70,7 @@ struct status_history {
     uint64_t oldest_revision, oldest_ms;    /* The oldest state that can be read; 0: unknown. */
     uint64_t retention_ms, retention_bytes; /* As configured. */
     bool is_cut_by_size;                    /* The size limit keeps less than that time. */
+    bool has_unreadable_states; /* Of entries that are retained. Since version 0.11.0. */
 };
 
 struct status_record {

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "log/store_archiver.h"
-#include "log/repair/scrubber.h"
 #include "log/retention/backup_hold.h"
 #include "log/retention/entry_age.h"
 #include "log/retention/expiry.h"
+#include "log/retention/log_cut.h"
 #include "log/retention/running_time.h"
 #include "log/store_impl.h"
 
@@ -343,7 +343,7 @@ static uint64_t later(uint64_t one, uint64_t other)
     return one > other ? one : other;
 }
 
-/* Where to cut: 0 where everything is still covered. */
+/* Where to cut a log that has no historical snapshots: 0 where everything is still covered. */
 static enum err choose_cut(const struct archive_ops *ops, struct archive *archive,
     const struct archive_stat *stat, const struct store_archiver_bounds *bounds, uint64_t limit,
     uint64_t *out_cut)
@@ -351,7 +351,7 @@ static enum err choose_cut(const struct archive_ops *ops, struct archive *archiv
     const uint64_t steps[] = {TRIM_STEP, TRIM_FINE};
 
     *out_cut = 0;
-    if (bounds->bytes_max != 0 && stat->used_bytes > bounds->bytes_max) {
+    if (log_cut_exceeds_size(bounds, stat)) {
         *out_cut = later(stat->index_first + 16 * TRIM_FINE, stat->index_next);
         return ERR_OK;
     }
@@ -374,36 +374,17 @@ static enum err choose_cut(const struct archive_ops *ops, struct archive *archiv
     return ERR_OK;
 }
 
-/* Whether the snapshot at `base` is damaged, and can be computed again only before the cut. */
-static bool awaits_repair(
-    const struct archive_ops *ops, struct archive *archive, uint64_t first, uint64_t base)
+/* Groups are dropped whole, so a cut at a snapshot inside the oldest one would drop nothing. */
+static enum err cut_at_next_snapshot(const struct archive_ops *ops, struct archive *archive,
+    const struct archive_stat *stat, const struct store_archiver_bounds *bounds, bool *out_more)
 {
-    uint64_t oldest = 0;
-
-    return (first <= 1 ||
-               (ops->shelf_next(archive, first - 1, &oldest) == ERR_OK && oldest < base)) &&
-           scrubber_check_snapshot(ops, archive, base) == ERR_CORRUPT;
-}
-
-/* The same where the rest must begin with something on the shelf: behind the first such place. */
-static enum err choose_base(const struct archive_ops *ops, struct archive *archive,
-    const struct archive_stat *stat, const struct store_archiver_bounds *bounds, uint64_t limit,
-    uint64_t *out_cut)
-{
-    bool is_due = bounds->bytes_max != 0 && stat->used_bytes > bounds->bytes_max;
     uint64_t base = 0;
-    /* Groups are dropped whole, so a cut at a snapshot inside the oldest one would drop nothing. */
-    enum err err = ops->shelf_next(archive, stat->index_next - 1, &base);
+    enum err err = ops->shelf_next(archive, later(stat->index_next - 1, stat->index_first), &base);
 
-    *out_cut = 0;
-    if (err != ERR_OK || base >= limit) {
+    if (err != ERR_OK) {
         return err == ERR_NOT_FOUND ? ERR_OK : err;
     }
-    if (!is_due) {
-        err = is_old(ops, archive, stat->index_first, base + 1, bounds, &is_due);
-    }
-    *out_cut = is_due && !awaits_repair(ops, archive, stat->index_first, base) ? base + 1 : 0;
-    return err;
+    return log_cut_at_snapshot(ops, archive, bounds, base, LOG_CUT_GROUPS, out_more);
 }
 
 enum err store_archiver_trim(const struct archive_ops *ops, struct archive *archive,
@@ -420,6 +401,9 @@ enum err store_archiver_trim(const struct archive_ops *ops, struct archive *arch
     if (err != ERR_OK || limit == 0) {
         return err;
     }
+    if (bounds->is_replayable) {
+        return cut_at_next_snapshot(ops, archive, &stat, bounds, out_more);
+    }
     if (limit > stat.index_last) {
         limit = stat.index_last;
     }
@@ -429,8 +413,7 @@ enum err store_archiver_trim(const struct archive_ops *ops, struct archive *arch
     if (stat.index_next > limit) {
         return ERR_OK;
     }
-    err = bounds->is_replayable ? choose_base(ops, archive, &stat, bounds, limit, &cut) /* I-27 */
-                                : choose_cut(ops, archive, &stat, bounds, limit, &cut);
+    err = choose_cut(ops, archive, &stat, bounds, limit, &cut);
     if (err != ERR_OK || cut == 0) {
         return err;
     }
@@ -508,13 +491,14 @@ struct store_archiver_bounds store_retention_bounds(const struct store *store)
     const bool lacks_space =
         store->is_full || (store_is_full(store) && store_room(store, WRITE_ORDINARY) == 0);
 
-    /* On a full disk nothing can be put on the shelf: then space comes first. */
     return (struct store_archiver_bounds){.image_index = store->image_index,
         .now_ms = wall_ms,
         .age_ms = wall_age(store, wall_ms, retention_ms),
         .bytes_max = store->options.retention_bytes,
         .hold = lacks_space ? 0 : earliest_hold(&store->retention),
-        .is_replayable = store->options.is_replayable && !lacks_space,
+        .is_replayable = store->options.is_replayable,
+        .is_disk_full = store_is_full(store),
+        .snapshot_room = store_is_full(store) ? store_reserve_room(store) : UINT64_MAX,
         .retention_ms = retention_ms,
         .overdue_ms = wall_age(store, wall_ms, retention_ms + grace_ms)};
 }

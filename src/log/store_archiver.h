@@ -14,15 +14,17 @@
 #include "log/archive.h"
 
 struct store_archiver_bounds {
-    uint64_t image_index;  /* Nothing at or behind it is dropped. */
-    uint64_t now_ms;       /* Wall time. */
-    uint64_t age_ms;       /* Entries older than this are dropped, */
-    uint64_t bytes_max;    /* or while the archive uses more than this; 0: no bound. */
-    uint64_t hold;         /* Entries from this one on are kept, however old; 0: no such entry. */
-    bool is_replayable;    /* What is left must begin where it can be played from (archive.h, the
-                              shelf). */
-    uint64_t retention_ms; /* As configured; `age_ms` also allows for a wrong clock. */
-    uint64_t overdue_ms;   /* As `age_ms`, for retention/expiry.h. */
+    uint64_t image_index; /* Nothing at or behind it is dropped. */
+    uint64_t now_ms;      /* Wall time. */
+    uint64_t age_ms;      /* Entries older than this are dropped, */
+    uint64_t bytes_max;   /* or while the archive uses more than this; 0: no bound. */
+    uint64_t hold;        /* Entries from this one on are kept, however old; 0: no such entry. */
+    bool is_replayable;   /* What is left must begin where it can be played from (archive.h, the
+                             shelf). */
+    bool is_disk_full;
+    uint64_t snapshot_room; /* Bytes that a new historical snapshot may take. */
+    uint64_t retention_ms;  /* As configured; `age_ms` also allows for a wrong clock. */
+    uint64_t overdue_ms;    /* As `age_ms`, for retention/expiry.h. */
 };
 
 struct store;

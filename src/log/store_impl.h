@@ -181,6 +181,9 @@ void store_reserve_extend(struct store *store);
  * soon, and the archive must take over no file. */
 bool store_reserve_must_copy(const struct store *store);
 
+/* The bytes by which the archive can still grow on a full disk. */
+uint64_t store_reserve_room(const struct store *store);
+
 /* Ordinary entries may then borrow this part of the journal from its reserve. */
 #define STORE_JOURNAL_PER_LOAN 32
 

@@ -8,13 +8,13 @@ servers start, and no acknowledged write is lost.
 
 import contextlib
 import itertools
-import json
 import os
 import pathlib
 import subprocess
 import sys
 import tempfile
 
+from tests.aged import archive_file
 from tests.e2e.server_group import Group, enter, expect, wait_for
 
 NAMES = ("c%d" % number for number in itertools.count())
@@ -131,12 +131,10 @@ def check_lower_retention():
             "data": {"a": os.urandom(20000).hex()}})[0] == 507 for _ in range(20))
 
     with cluster(1) as group:
-        created = json.loads(group.create(1, "filler")[1])["metadata"]["resourceVersion"]
+        group.create(1, "filler")
         with group.connect() as client:
             wait_for("the archive has grown", lambda: is_refused() or os.path.getsize(
                 group.data(1) + "/archive") > 12 << 20)
-            # Retention ends at the Raft snapshot, and a purge takes one.
-            group.run(1, "log", "purge", "--revision", created, "--yes")
             fill(group, 1)
             wait_for("the archive uses its reserve", is_refused)
         group.kill(1)
@@ -148,6 +146,8 @@ def check_lower_retention():
         while len(names) < 20:
             names += write_until(group, 1, "writes resume", lambda code: code == 201)
         expect_all(group, 1, names)
+        expect(any(one.index >= group.status(1)["firstIndex"] - 1
+                   for one in archive_file.snapshots(group.data(1))), "a snapshot is left")
 
 
 def check_missing_journal_file():

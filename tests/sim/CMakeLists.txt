@@ -21,7 +21,8 @@ if(CMOCKA_LIBRARY AND NOT RECKON_FUZZ)
     set_property(TEST sim/history sim/sim_plane APPEND PROPERTY LABELS randomized)
 
     # Whole servers with a trimmed log go through maintenance and faults.
-    add_executable(aged_run aged/aged_run.c aged/aged_record.c aged/aged_world.c)
+    add_executable(aged_run aged/aged_run.c aged/aged_expiry.c aged/aged_record.c
+        aged/aged_world.c)
     target_link_libraries(aged_run PRIVATE sim server ${CMOCKA_LIBRARY})
     add_test(NAME sim/aged COMMAND aged_run 1 $<IF:$<BOOL:${RECKON_LONG}>,110,11>)
     set_tests_properties(sim/aged PROPERTIES LABELS "sim;randomized" ${computes} ${fixed_seed}

@@ -1,17 +1,72 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "support/real_files.h"
 
+#include "base/check.h"
 #include "base/env_ops.h"
+#include "base/text_match.h"
+#include "base/try.h"
+
+enum { LIMITS_MAX = 8 };
 
 static struct env *real;
 static const struct env *full;
 
+static struct reserve_limit {
+    const struct env *env; /* NULL: unused. */
+    uint64_t size;
+    const struct env_file *archive; /* As last opened. */
+} limits[LIMITS_MAX];
+
+static const struct reserve_limit *limit_of(const struct env_file *file)
+{
+    for (size_t i = 0; i < LIMITS_MAX; i++) {
+        if (limits[i].archive == file) {
+            return &limits[i];
+        }
+    }
+    return NULL;
+}
+
+static enum err file_preallocate(struct env_file *file, uint64_t offset, uint64_t end)
+{
+    return limit_of(file) != NULL ? ERR_NO_SPACE : real->ops->file_preallocate(file, offset, end);
+}
+
+static uint64_t file_disk_use(struct env_file *file)
+{
+    const struct reserve_limit *limit = limit_of(file);
+    uint64_t size = 0;
+
+    return limit != NULL && env_file_size(file, &size) == ERR_OK ? size + limit->size
+                                                                 : real->ops->file_disk_use(file);
+}
+
+static void watch_archive(const struct env *env, struct env_file *file)
+{
+    static struct env_ops ops;
+
+    for (size_t i = 0; i < LIMITS_MAX; i++) {
+        if (limits[i].env == env) {
+            ops = *real->ops;
+            ops.file_preallocate = file_preallocate;
+            ops.file_disk_use = file_disk_use;
+            ((struct env_handle *)file)->ops = &ops;
+            limits[i].archive = file;
+        }
+    }
+}
+
 static enum err file_open(struct env *env, const char *path, unsigned flags,
     struct env_file **out_file, struct error *error)
 {
-    return env == full && (flags & ENV_FILE_CREATE) != 0
-               ? error_set(error, ERR_NO_SPACE, "%s: the disk is full", path)
-               : env_file_open(real, path, flags, out_file, error);
+    if (env == full && (flags & ENV_FILE_CREATE) != 0) {
+        return error_set(error, ERR_NO_SPACE, "%s: the disk is full", path);
+    }
+    TRY(env_file_open(real, path, flags, out_file, error));
+    if (flags == 0 && text_ends_with(bytes_of_string(path), "/archive")) {
+        watch_archive(env, *out_file);
+    }
+    return ERR_OK;
 }
 
 /* The POSIX functions for paths do not use their env. */
@@ -35,4 +90,18 @@ struct env *real_files_use(struct env *env, struct env *disk)
 void real_files_fill(const struct env *env)
 {
     full = env;
+}
+
+void real_files_limit_reserve(const struct env *env, uint64_t size)
+{
+    size_t unused = LIMITS_MAX;
+
+    for (size_t i = 0; i < LIMITS_MAX; i++) {
+        limits[i] = limits[i].env == env ? (struct reserve_limit){0} : limits[i];
+        unused = limits[i].env == NULL ? i : unused;
+    }
+    if (size != UINT64_MAX) {
+        CHECK(unused < LIMITS_MAX);
+        limits[unused] = (struct reserve_limit){.env = env, .size = size};
+    }
 }

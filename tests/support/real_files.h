@@ -15,4 +15,8 @@ struct env *real_files_use(struct env *env, struct env *disk);
 /* From now on `env` cannot create files, as if its disk were full. NULL: all can. */
 void real_files_fill(const struct env *env);
 
+/* Once it next opens its archive, `env` can allocate only `size` bytes beyond its end, as if its
+ * disk were full. UINT64_MAX lifts the limit. */
+void real_files_limit_reserve(const struct env *env, uint64_t size);
+
 #endif

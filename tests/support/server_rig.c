@@ -60,7 +60,7 @@ void server_rig_start(struct server_rig *rig, int number, const char *token)
         .token = token,
         .metrics = rig->sim == NULL ? "127.0.0.1:0" : NULL,
         .journal_size = rig->sim == NULL ? 16u << 20 : 4u << 20,
-        .retention_ms = UINT64_C(3600000) * 24,
+        .retention_ms = rig->retention_ms != 0 ? rig->retention_ms : UINT64_C(3600000) * 24,
         .on_stopped = on_stopped,
         .on_serving = on_serving,
         .data = place};

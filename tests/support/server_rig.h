@@ -22,7 +22,8 @@
 
 struct server_rig {
     struct posix_world world;
-    struct env_sim *sim; /* NULL, or the simulation that `world.env` belongs to. */
+    struct env_sim *sim;   /* NULL, or the simulation that `world.env` belongs to. */
+    uint64_t retention_ms; /* Of the servers that start from now on; 0: a day. */
     char dir[64];
     struct rig_place {
         struct server_rig *rig;

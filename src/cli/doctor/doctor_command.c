@@ -438,7 +438,7 @@ static enum err check_cluster(struct console *console, struct report *report, st
     check_members(&record.replica, report);
     check_health(&record.replica, report);
     check_store(&record, report);
-    retention_check_run(&record.history, env_wall_ms(console->env), print_finding, report);
+    retention_check_run(&record, env_wall_ms(console->env), print_finding, report);
     check_quota(&record.replica.state, report);
     check_audit(&record.audit, report);
     check_witness(&record.witness, report);

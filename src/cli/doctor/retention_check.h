@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reports how far back a server's history reaches, and whether its size limit shortens that.
+ * Reports how far back a server's history reaches, and whether its size limit, a missing snapshot
+ * or damage shortens that.
  *
  * Thread   any: pure functions.
  */
@@ -11,7 +12,7 @@
 #include "log/status_pack.h"
 
 /* Reports nothing if the server does not tell. `now_ms` is the wall time. */
-void retention_check_run(const struct status_history *history, uint64_t now_ms,
-    doctor_finding_fn on_finding, void *data);
+void retention_check_run(
+    const struct status_record *record, uint64_t now_ms, doctor_finding_fn on_finding, void *data);
 
 #endif

@@ -161,6 +161,13 @@ bool store_reserve_must_copy(const struct store *store)
            has_ordinary_share(store) && !store->archiver.is_delayed;
 }
 
+uint64_t store_reserve_room(const struct store *store)
+{
+    const uint64_t size = reserve_size(store), missing = store->reserve.missing;
+
+    return store->archiver.is_delayed || missing >= size ? 0 : size - missing;
+}
+
 /* A journal that has no other files lends a small part of its reserve while the archive has room.
  * Otherwise nothing would be written any more, and so nothing would expire. */
 static uint64_t room_to_lend(const struct store *store)

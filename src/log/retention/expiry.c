@@ -2,8 +2,8 @@
 #include "log/retention/expiry.h"
 
 #include "base/try.h"
-#include "log/repair/scrubber.h"
 #include "log/retention/entry_age.h"
+#include "log/retention/log_cut.h"
 
 struct search {
     const struct archive_ops *ops;
@@ -81,6 +81,25 @@ static enum err find_last_expired(const struct search *search, uint64_t first, u
     return ERR_OK;
 }
 
+/* A full disk takes no ordinary writes, so no snapshot would become due at which the size limit
+ * could cut. The new one follows the excess, assuming that all entries are equally large. */
+static enum err find_size_cut(const struct search *search, struct expiry_point *point)
+{
+    const struct archive_stat *stat = &search->stat;
+    const double excess = 1 - (double)search->bounds->bytes_max / (double)stat->used_bytes;
+    const uint64_t least =
+        stat->index_next > stat->index_first ? stat->index_next - 1 : stat->index_first;
+    uint64_t next = 0;
+    const enum err err = search->ops->shelf_next(search->archive, least, &next);
+
+    if (err == ERR_OK && next <= search->last) {
+        point->snapshot = next > point->snapshot ? next : point->snapshot;
+    } else if (least < search->last && point->wanted == 0) {
+        point->wanted = least + 1 + (uint64_t)(excess * (double)(search->last - least - 1));
+    }
+    return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
 enum err expiry_find(const struct archive_ops *ops, struct archive *archive,
     const struct store_archiver_bounds *bounds, struct expiry_point *out_point)
 {
@@ -96,6 +115,9 @@ enum err expiry_find(const struct archive_ops *ops, struct archive *archive,
     if (is_due) {
         TRY(find_last_expired(&search, first, &point.wanted));
     }
+    if (bounds->is_disk_full && log_cut_exceeds_size(bounds, &search.stat)) {
+        TRY(find_size_cut(&search, &point));
+    }
     *out_point = point;
     return ERR_OK;
 }
@@ -104,9 +126,8 @@ enum err expiry_cut(const struct archive_ops *ops, struct archive *archive,
     const struct store_archiver_bounds *bounds, bool *out_more)
 {
     struct search search = {.ops = ops, .archive = archive, .bounds = bounds};
-    struct archive_stat after;
-    uint64_t base = 0, oldest = 0, cut;
-    bool is_due = false, is_done = false;
+    uint64_t base = 0, oldest = 0;
+    bool is_due = false;
 
     *out_more = false;
     if (ops->trim_exactly == NULL) {
@@ -119,17 +140,13 @@ enum err expiry_cut(const struct archive_ops *ops, struct archive *archive,
     if (base == 0) {
         return ERR_OK;
     }
-    /* Consensus needs the last entry, and that of the Raft snapshot. */
-    cut = earlier(base + 1, earlier(search.stat.index_last, bounds->image_index));
     TRY(ops->shelf_next(archive, 0, &oldest));
-    if ((cut == search.stat.index_first && oldest == base) ||
-        scrubber_check_snapshot(ops, archive, base) != ERR_OK) { /* I-27 */
+    /* Only the entry that consensus needs is left, and no earlier state. */
+    if (oldest == base &&
+        search.stat.index_first == earlier(search.stat.index_last, bounds->image_index)) {
         return ERR_OK;
     }
-    TRY(ops->trim_exactly(archive, cut, base, &is_done));
-    TRY(ops->stat(archive, &after));
-    *out_more = after.index_first > search.stat.index_first;
-    return ERR_OK;
+    return log_cut_at_snapshot(ops, archive, bounds, base, LOG_CUT_EXACT, out_more);
 }
 
 bool expiry_is_cut_by_size(

@@ -4,7 +4,8 @@
  *
  * Ordinary retention drops whole groups of entries, up to a snapshot, which is created only after
  * many writes. Without writes it drops nothing. An entry is overdue once it has outlived the
- * retention by a thirtieth. The log is then cut at an exact entry.
+ * retention by a thirtieth. The log is then cut at an exact entry. On a full disk, the size limit
+ * gets its snapshot in the same way.
  *
  * Errors   as archive_ops.read(), unless stated.
  */
@@ -16,8 +17,8 @@
 #define EXPIRY_GRACE_SHARE 30
 
 struct expiry_point {
-    uint64_t snapshot; /* The latest expired historical snapshot; 0: none. */
-    uint64_t wanted;   /* Overdue entries follow it, so this entry needs one too; 0: none. */
+    uint64_t snapshot; /* The latest historical snapshot at which a cut is due; 0: none. */
+    uint64_t wanted;   /* Later entries must go too, so this entry needs one; 0: none. */
 };
 
 /* Any thread that may read the archive. `bounds->image_index` is not used. */

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/retention/expiry_host.h"
 
+#include <sys/param.h>
+
 #include "base/trace.h"
 #include "base/try.h"
 
@@ -21,12 +23,25 @@ static enum err examine(struct past_job *job, const struct past_log *log)
     return ERR_OK;
 }
 
+/* Retention leaves only the rest of a group before the oldest snapshot. */
+static bool has_unreadable_states(const struct expiry_host *host)
+{
+    struct replica_status status;
+
+    replica_status(host->replica, &status);
+    return host->start.is_truncated && host->start.index >= host->archive.index_next &&
+           host->bounds.now_ms - MIN(host->start.time_ms, host->bounds.now_ms) <
+               host->bounds.retention_ms &&
+           !status.repair.lacks_history;
+}
+
 static void update_status(struct expiry_host *host)
 {
     host->status = (struct status_history){.oldest_revision = host->start.revision,
         .oldest_ms = host->start.time_ms,
         .retention_ms = host->bounds.retention_ms,
-        .retention_bytes = host->bounds.bytes_max};
+        .retention_bytes = host->bounds.bytes_max,
+        .has_unreadable_states = has_unreadable_states(host)};
     /* The log of a new or restored server is short too, but retention has not trimmed it. */
     host->status.is_cut_by_size =
         store_repair_state(host->store)->first > 1 &&
@@ -36,6 +51,11 @@ static void update_status(struct expiry_host *host)
 /* A draft may have data that was purged while it was built. */
 static void store_draft(struct expiry_host *host)
 {
+    /* A part of a snapshot would only use up the reserve. The other half is for its bookkeeping,
+     * the Raft snapshot and the cut. */
+    if (host->draft_result == ERR_OK && host->draft.pieces.size > host->bounds.snapshot_room / 2) {
+        host->draft_result = ERR_NO_SPACE;
+    }
     if (host->draft_result != ERR_OK) {
         host->retry_ms = env_now_ms(host->env) + RETRY_MS;
         trace(TRACE_WARNING, "history",
@@ -80,6 +100,7 @@ static void on_examined(struct past_job *job, enum err result)
             space_eraser_note_start(&host->eraser, host->archive.index_first, host->start.index);
         }
     }
+    host->status.has_unreadable_states |= result == ERR_CORRUPT || result == ERR_IO;
     snapshot_writer_draft_deinit(&host->draft);
     if (host->timer != NULL) {
         env_timer_start(host->timer, host->status.oldest_revision == 0 ? FIRST_MS : TICK_MS, 0);
@@ -106,8 +127,8 @@ static void on_timer(void *data)
     replica_status(host->replica, &status);
     host->bounds = store_retention_bounds(host->store);
     host->purges = past_host_purges(host->past_read);
-    host->may_build = !waits_for_purges(host) && host->bounds.is_replayable &&
-                      !store_is_full(host->store) && !status.is_installing &&
+    host->may_build = !waits_for_purges(host) && host->bounds.snapshot_room > 0 &&
+                      !status.is_installing &&
                       !(status.is_fetching_history && status.repair.lacks_history) &&
                       env_now_ms(host->env) >= host->retry_ms;
     host->job = (struct past_job){.name = "expiry", .run = examine, .on_done = on_examined};

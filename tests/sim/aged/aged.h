@@ -30,6 +30,7 @@ enum {
 /* Write N sets object N % AGED_OBJECTS to a value that contains N. */
 struct aged_write {
     uint64_t index, revision;
+    uint64_t time_ms; /* By a clock that is right. */
     bool is_purged;
 };
 
@@ -40,7 +41,7 @@ struct aged_checkpoint {
 
 struct aged {
     struct server_rig rig;
-    struct env_sim_host *hosts[AGED_SERVERS];
+    struct env_sim_host *hosts[AGED_SERVERS], *admin;
     struct aged_write writes[AGED_WRITES_MAX];
     unsigned count;
     unsigned horizon; /* Retention may drop the states before this write. */
@@ -54,6 +55,12 @@ struct aged {
 void aged_open(struct aged *aged, uint64_t seed, bool is_verbose);
 void aged_close(struct aged *aged);
 void aged_run(struct aged *aged, uint64_t seconds);
+
+/* Let time pass while no process runs, which costs nothing. */
+void aged_skip(struct aged *aged, uint64_t duration_ms);
+
+/* Stop a server, start it, and wait until it serves. */
+void aged_restart(struct aged *aged, int place);
 
 /* Below `bound`. */
 unsigned aged_random(struct aged *aged, unsigned bound);
@@ -78,5 +85,15 @@ void aged_checkpoint(struct aged *aged, int place);
 
 /* Wait until every server agrees with the record. */
 void aged_check(struct aged *aged);
+
+/* -- aged_expiry.c: each takes a cluster that was just opened -- */
+
+void aged_expire_on_full_disks(struct aged *aged);
+
+/* A full server whose reserve is too small for a snapshot keeps its expired entries. */
+void aged_expire_without_room(struct aged *aged);
+
+/* The server reports it in its status. */
+void aged_lose_oldest_snapshot(struct aged *aged);
 
 #endif

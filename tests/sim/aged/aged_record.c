@@ -40,8 +40,9 @@ static void write_batch(struct aged *aged, unsigned count)
         server_rig_await(&aged->rig, &answers[i]);
         assert_int_equal(answers[i].result, ERR_OK);
         assert_true(i == 0 || answers[i].index > answers[i - 1].index);
-        aged->writes[aged->count++] =
-            (struct aged_write){.index = answers[i].index, .revision = answers[i].revision};
+        aged->writes[aged->count++] = (struct aged_write){.index = answers[i].index,
+            .revision = answers[i].revision,
+            .time_ms = env_wall_ms(aged->rig.world.env)};
         rig_answer_deinit(&answers[i]);
     }
 }

@@ -52,9 +52,7 @@ static void await_start(int place)
 
 static void restart(int place)
 {
-    server_rig_stop(&aged.rig, place);
-    start(place, NULL);
-    await_start(place);
+    aged_restart(&aged, place);
 }
 
 static void replace(int place)
@@ -450,15 +448,47 @@ static void each_server_warns_once_while_retention_cannot_check_for_purges(void 
     aged_close(&aged);
 }
 
+static void run_scenario(void (*scenario)(struct aged *aged))
+{
+    aged_open(&aged, seed, is_verbose);
+    aged_run(&aged, 5);
+    scenario(&aged);
+    aged_close(&aged);
+}
+
+static void a_full_disk_loses_no_unexpired_state(void **cmocka_state)
+{
+    (void)cmocka_state;
+    run_scenario(aged_expire_on_full_disks);
+}
+
+static void expiry_waits_if_its_snapshot_does_not_fit(void **cmocka_state)
+{
+    (void)cmocka_state;
+    run_scenario(aged_expire_without_room);
+}
+
+static void a_server_reports_states_that_it_cannot_read(void **cmocka_state)
+{
+    (void)cmocka_state;
+    run_scenario(aged_lose_oldest_snapshot);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(history_survives_maintenance),
         cmocka_unit_test(a_purge_reaches_the_oldest_snapshot_after_a_failure),
-        cmocka_unit_test(each_server_warns_once_while_retention_cannot_check_for_purges)};
+        cmocka_unit_test(each_server_warns_once_while_retention_cannot_check_for_purges),
+        cmocka_unit_test(a_full_disk_loses_no_unexpired_state),
+        cmocka_unit_test(expiry_waits_if_its_snapshot_does_not_fit),
+        cmocka_unit_test(a_server_reports_states_that_it_cannot_read)};
 
     seed = dice_start("aged", argc > 1 ? strtoul(argv[1], NULL, 10) : seed).state;
     steps_count = argc > 2 ? strtoul(argv[2], NULL, 10) : KINDS;
     is_verbose = argc > 3;
     setvbuf(stdout, NULL, _IOLBF, 0);
+    if (getenv("RECKON_CASE") != NULL) {
+        cmocka_set_test_filter(getenv("RECKON_CASE"));
+    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -38,7 +38,8 @@ void aged_open(struct aged *aged, uint64_t seed, bool is_verbose)
     RAND_set_rand_method(&seeded);
     trace_set_sink(on_trace, rig->sim);
     trace_set_level(is_verbose ? TRACE_INFO : TRACE_ERROR);
-    rig->world.env = real_files_use(env_sim_host_env(env_sim_host_create(rig->sim, "admin")), disk);
+    aged->admin = env_sim_host_create(rig->sim, "admin");
+    rig->world.env = real_files_use(env_sim_host_env(aged->admin), disk);
     for (int i = 0; i < AGED_SERVERS; i++) {
         const char name[] = {(char)('a' + i), '\0'};
 
@@ -62,6 +63,26 @@ void aged_close(struct aged *aged)
 void aged_run(struct aged *aged, uint64_t seconds)
 {
     env_sim_run_until(aged->rig.sim, env_sim_now_ns(aged->rig.sim) + seconds * ENV_SIM_SECOND);
+}
+
+void aged_skip(struct aged *aged, uint64_t duration_ms)
+{
+    const uint64_t end_ns = env_sim_now_ns(aged->rig.sim) + duration_ms * ENV_SIM_MS;
+
+    env_sim_host_pause(aged->admin, end_ns);
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        env_sim_host_pause(aged->hosts[i], end_ns);
+    }
+    env_sim_run_until(aged->rig.sim, end_ns);
+}
+
+void aged_restart(struct aged *aged, int place)
+{
+    server_rig_stop(&aged->rig, place);
+    aged->rig.places[place].serving = 0;
+    server_rig_start(&aged->rig, place, NULL);
+    server_rig_run_until(&aged->rig, &aged->rig.places[place].serving, 1);
+    aged_run(aged, 2);
 }
 
 unsigned aged_random(struct aged *aged, unsigned bound)

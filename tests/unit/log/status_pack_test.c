@@ -54,6 +54,7 @@ static void fill(struct status_record *record)
     record->history.retention_ms = 22;
     record->history.retention_bytes = 23;
     record->history.is_cut_by_size = true;
+    record->history.has_unreadable_states = true;
     record->backup.gaps = (struct status_backup_gaps){24, 25, 26, 27, 28};
     record->audit.is_enabled = true;
     record->audit.index = 17;

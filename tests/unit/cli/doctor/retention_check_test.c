@@ -10,34 +10,48 @@ static void on_finding(void *data, const struct doctor_finding *finding)
     *(struct doctor_finding *)data = *finding;
 }
 
-static struct doctor_finding check(uint64_t revision, bool is_cut_by_size)
+static struct doctor_finding check(struct status_record record)
 {
-    const struct status_history history = {.oldest_revision = revision,
-        .oldest_ms = 24 * HOUR_MS,
-        .retention_ms = 720 * HOUR_MS,
-        .retention_bytes = 64 << 20,
-        .is_cut_by_size = is_cut_by_size};
     struct doctor_finding finding = {0};
 
-    retention_check_run(&history, 100 * HOUR_MS, on_finding, &finding);
+    record.history.oldest_ms = 24 * HOUR_MS;
+    record.history.retention_ms = 720 * HOUR_MS;
+    record.history.retention_bytes = 64 << 20;
+    retention_check_run(&record, 100 * HOUR_MS, on_finding, &finding);
     return finding;
 }
 
 TEST(the_start_of_the_history_is_reported)
 {
-    assert_int_not_equal(check(7, false).state, DOCTOR_WARNING);
-    assert_string_equal(check(7, false).text, "reaches back to 1970-01-02T00:00:00Z, revision 7");
+    const struct status_record record = {.history.oldest_revision = 7};
+
+    assert_int_not_equal(check(record).state, DOCTOR_WARNING);
+    assert_string_equal(check(record).text, "reaches back to 1970-01-02T00:00:00Z, revision 7");
 }
 
 TEST(a_size_limit_that_keeps_too_little_is_a_warning)
 {
-    assert_int_equal(check(7, true).state, DOCTOR_WARNING);
-    assert_string_equal(check(7, true).text,
+    const struct status_record record = {.history = {.oldest_revision = 7, .is_cut_by_size = true}};
+
+    assert_int_equal(check(record).state, DOCTOR_WARNING);
+    assert_string_equal(check(record).text,
         "reaches back only 3d4h, to 1970-01-02T00:00:00Z: --retention-size 64 is too small for "
         "--retention-days 30; raise the size, or lower the days");
 }
 
+TEST(a_history_that_cannot_be_read_is_not_ok)
+{
+    const struct status_record without_snapshot = {
+        .history = {.oldest_revision = 7, .has_unreadable_states = true}};
+    const struct status_record damaged = {
+        .history.oldest_revision = 7, .replica.repair.is_damaged = true};
+
+    assert_int_equal(check(without_snapshot).state, DOCTOR_WARNING);
+    assert_non_null(strstr(check(without_snapshot).text, "may have the rest"));
+    assert_int_equal(check(damaged).state, DOCTOR_WARNING);
+}
+
 TEST(an_older_server_gets_no_line)
 {
-    assert_null(check(0, false).name);
+    assert_null(check((struct status_record){0}).name);
 }

@@ -140,6 +140,28 @@ TEST_WITH(entries_that_an_audit_sink_holds_stay, set_up, tear_down)
     assert_int_equal(oldest_snapshot(), 19);
 }
 
+TEST_WITH(on_a_full_disk_the_size_limit_gets_a_snapshot, set_up, tear_down)
+{
+    struct store_archiver_bounds bounds = bounds_at(0);
+    struct archive_stat stat;
+
+    for (uint64_t index = COUNT + 1; index <= COUNT + 20; index++) {
+        AUTO(run_unref) struct run *run = store_rig_run_at(index, 1, 1, 100, index * MINUTE_MS);
+
+        assert_int_equal(archive_rig_append_run(&rig, run), ERR_OK);
+    }
+    assert_int_equal(archive_lmdb_ops.stat(rig.archive, &stat), ERR_OK);
+    bounds.bytes_max = stat.used_bytes / 2;
+    assert_int_equal(find(bounds).wanted, 0);
+    bounds.is_disk_full = true;
+    assert_int_equal(find(bounds).wanted, COUNT + 10);
+    add_snapshot(COUNT + 10);
+    assert_int_equal(find(bounds).wanted, 0);
+    assert_int_equal(find(bounds).snapshot, COUNT + 10);
+    bounds.bytes_max = 2 * stat.used_bytes;
+    assert_int_equal(find(bounds).snapshot, 0);
+}
+
 static enum err get_damaged(
     struct archive *archive, uint64_t index, uint32_t part, struct buffer *out)
 {
