@@ -46,8 +46,14 @@ static enum err judge(const struct archive_ops *ops, struct archive *archive,
         uint64_t time_ms;
 
         TRY(read_time(ops, archive, query->last + step, &time_ms));
-        if (time_ms <= query->now_ms && time_ms + SKEW_MS >= earliest_ms) {
-            *out_expired = query->now_ms - time_ms > query->age_ms;
+        if (time_ms > query->now_ms || time_ms + SKEW_MS < earliest_ms) {
+            continue;
+        }
+        if (query->now_ms - time_ms <= query->age_ms) {
+            break;
+        }
+        if (query->recent == NULL || !running_time_is_recent(query->recent, time_ms)) {
+            *out_expired = true;
             break;
         }
     }

@@ -30,8 +30,11 @@ static enum err begin(struct search *search)
 static enum err is_older(
     const struct search *search, uint64_t first, uint64_t last, uint64_t age_ms, bool *out_is_older)
 {
-    const struct entry_age_query query = {
-        .first = first, .last = last, .now_ms = search->bounds->now_ms, .age_ms = age_ms};
+    const struct entry_age_query query = {.first = first,
+        .last = last,
+        .now_ms = search->bounds->now_ms,
+        .age_ms = age_ms,
+        .recent = &search->bounds->recent};
 
     *out_is_older = false;
     return first == 0 || first > last || last > search->last

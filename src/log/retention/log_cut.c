@@ -20,7 +20,8 @@ static enum err may_drop(const struct archive_ops *ops, struct archive *archive,
     const struct entry_age_query query = {.first = stat->index_first,
         .last = last,
         .now_ms = bounds->now_ms,
-        .age_ms = bounds->age_ms};
+        .age_ms = bounds->age_ms,
+        .recent = &bounds->recent};
 
     *out_may_drop = last >= stat->index_first && last <= stat->index_last &&
                     last <= bounds->image_index && (bounds->hold == 0 || last < bounds->hold);

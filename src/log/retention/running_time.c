@@ -12,6 +12,7 @@ enum {
     CHECKSUM_SIZE = 8,
     TOLERANCE_MS = 2000,
     BRIEF_MS = 3600 * 1000,
+    MARGIN_MS = 10 * 60 * 1000, /* A jump is seen late, and a crash loses the end of a period. */
     CONFIRMATION_MS = 24 * 3600 * 1000,
 };
 
@@ -90,6 +91,37 @@ uint64_t running_time_cutoff(
         }
     }
     return (uint64_t)MAX(cutoff_ms, 0);
+}
+
+struct recent_times running_time_recent(
+    const struct running_time *record, uint64_t now_ms, uint64_t age_ms)
+{
+    struct recent_times recent = {0};
+
+    for (size_t i = 0; record != NULL && i < record->count; i++) {
+        const struct clock_period *period = &record->periods[i];
+        const int64_t running_ms = (int64_t)now_ms - record->origin_ms;
+        const int64_t then_ms = running_ms - (int64_t)MIN(age_ms, (uint64_t)TIME_MAX_MS);
+        const int64_t end_ms = i + 1 < record->count ? period[1].start_ms : running_ms;
+
+        if (end_ms >= then_ms) {
+            recent.spans[recent.count++] = (struct time_span){
+                .from_ms = MAX(period->start_ms - MARGIN_MS, then_ms) + period->offset_ms,
+                .to_ms = end_ms + MARGIN_MS + period->offset_ms};
+        }
+    }
+    return recent;
+}
+
+bool running_time_is_recent(const struct recent_times *recent, uint64_t wall_ms)
+{
+    for (size_t i = 0; i < recent->count; i++) {
+        if (recent->spans[i].from_ms <= (int64_t)wall_ms &&
+            (int64_t)wall_ms <= recent->spans[i].to_ms) {
+            return true;
+        }
+    }
+    return false;
 }
 
 size_t running_time_encode(

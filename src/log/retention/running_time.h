@@ -28,16 +28,31 @@ struct running_time {
     size_t count;
 };
 
+/* The wall-clock times that recent data may have, however old they look. */
+struct recent_times {
+    struct time_span {
+        int64_t from_ms, to_ms;
+    } spans[CLOCK_PERIODS_MAX];
+    size_t count;
+};
+
 /* In all functions, `now_ms` is the monotonic clock. */
 void running_time_init(struct running_time *record, uint64_t now_ms);
 
 /* Add a reading. Returns how far the wall clock has jumped ahead; 0 for up to 2 s either way. */
 int64_t running_time_observe(struct running_time *record, uint64_t now_ms, uint64_t wall_ms);
 
-/* The wall-clock time before which data is certainly older than `age_ms`; 0 if there is none. With
- * NULL for `record`, the wall clock is trusted. */
+/* The wall-clock time before which data is older than `age_ms`, except for what
+ * running_time_recent() finds; 0 if there is none. With NULL for `record`, the wall clock is
+ * trusted. */
 uint64_t running_time_cutoff(
     const struct running_time *record, uint64_t now_ms, uint64_t wall_ms, uint64_t age_ms);
+
+/* What the wall clock showed within the last `age_ms`, even briefly. NULL for `record`: nothing. */
+struct recent_times running_time_recent(
+    const struct running_time *record, uint64_t now_ms, uint64_t age_ms);
+
+bool running_time_is_recent(const struct recent_times *recent, uint64_t wall_ms);
 
 /* Returns the size (docs/internals/formats/clock.md). */
 size_t running_time_encode(

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "base/auto.h"
 #include "base/trace.h"
@@ -65,15 +66,39 @@ static void report_skew(struct time_guard *guard)
     }
 }
 
-/* Returns the jump, if any. */
+/* The leader's clock dates the entries that this server stores. */
+static uint64_t leader_lag_ms(const struct time_guard *guard)
+{
+    struct replica_status status;
+
+    if (guard->replica == NULL) {
+        return 0;
+    }
+    replica_status(guard->replica, &status);
+    for (uint32_t i = 0; i < status.members_count; i++) {
+        const struct replica_member *member = &status.members[i];
+
+        if (member->id == status.leader_id && member->clock_offset_ms < -SKEW_MAX_MS) {
+            return 0 - (uint64_t)member->clock_offset_ms;
+        }
+    }
+    return 0;
+}
+
+/* Returns the jump of this server's clock, if any. */
 static int64_t observe(struct time_guard *guard)
 {
+    const uint64_t lag_ms = leader_lag_ms(guard);
     uint64_t now_ms = env_now_ms(guard->env);
     uint64_t wall_ms = env_wall_ms(guard->env);
-    int64_t jump_ms = env_now_ms(guard->env) - now_ms <= READING_MAX_MS
-                          ? running_time_observe(&guard->record, now_ms, wall_ms)
-                          : 0;
+    int64_t jump_ms = 0;
 
+    if (env_now_ms(guard->env) - now_ms <= READING_MAX_MS) {
+        jump_ms = running_time_observe(&guard->own, now_ms, wall_ms);
+        if (running_time_observe(&guard->record, now_ms, wall_ms - MIN(lag_ms, wall_ms)) != 0) {
+            guard->save_ms = now_ms;
+        }
+    }
     for (unsigned i = 0; guard->audit != NULL && i < guard->audit->sinks_count; i++) {
         struct audit_sink *sink = guard->audit->sinks[i];
 
@@ -114,7 +139,7 @@ static void on_timer_expired(void *data)
     if (now_ms >= guard->skew_report_ms) {
         report_skew(guard);
     }
-    if ((jump_ms != 0 || now_ms >= guard->save_ms) && guard->encoded_size == 0) {
+    if (now_ms >= guard->save_ms && guard->encoded_size == 0) {
         guard->save_ms = now_ms + SAVE_MS;
         guard->encoded_size = running_time_encode(&guard->record, now_ms, guard->encoded);
         guard->job = (struct store_job){.run = save, .on_done = on_saved};
@@ -139,6 +164,7 @@ void time_guard_init(
         trace(TRACE_WARNING, "clock", "%s/clock is damaged, so nothing expires for a day: %s", dir,
             err_text(err));
     }
+    guard->own = guard->record;
     guard->unreported_ms = observe(guard);
 }
 

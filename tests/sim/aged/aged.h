@@ -89,6 +89,7 @@ void aged_check(struct aged *aged);
 /* -- aged_expiry.c: each takes a cluster that was just opened -- */
 
 void aged_expire_on_full_disks(struct aged *aged);
+void aged_expire_with_clock_behind(struct aged *aged);
 
 /* A full server whose reserve is too small for a snapshot keeps its expired entries. */
 void aged_expire_without_room(struct aged *aged);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Days pass in a quiet cluster, while disks fill up. Only the servers' own
+ * Days pass in a quiet cluster, while disks fill up and clocks go wrong. Only the servers' own
  * retention cuts the logs. Every state that is younger than the retention must stay readable on
  * every server (I-27).
  */
@@ -123,6 +123,34 @@ void aged_expire_on_full_disks(struct aged *aged)
     for (int i = 0; i < AGED_SERVERS; i++) {
         assert_true(first_index(aged, i) >= aged->writes[aged->count - 1].index);
         real_files_limit_reserve(aged->rig.places[i].env, UINT64_MAX);
+    }
+}
+
+/* No earlier entry has a later timestamp, so the log itself does not show that these are wrong. */
+void aged_expire_with_clock_behind(struct aged *aged)
+{
+    const int64_t behind_ms = (int64_t)(RETENTION_MS + (4 + aged_random(aged, 48)) * HOUR_MS);
+    int leader;
+
+    set_retention(aged);
+    aged_write(aged, AGED_OBJECTS);
+    pass_time(aged, 3 * RETENTION_MS);
+    aged_run(aged, 5);
+    leader = find_leader(aged);
+    env_sim_host_jump_wall(aged->hosts[leader], -behind_ms);
+    aged_run(aged, 2);
+    aged_write(aged, 2 * AGED_OBJECTS);
+    aged_run(aged, 2);
+    env_sim_host_jump_wall(aged->hosts[leader], behind_ms);
+    aged_run(aged, 2);
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        aged_restart(aged, i);
+        pass_time(aged, RETENTION_MS / 4);
+        check_unexpired(aged);
+    }
+    pass_time(aged, RETENTION_MS / 2);
+    for (int i = 0; i < AGED_SERVERS; i++) {
+        assert_true(first_index(aged, i) >= aged->writes[aged->count - 1].index);
     }
 }
 

@@ -462,6 +462,12 @@ static void a_full_disk_loses_no_unexpired_state(void **cmocka_state)
     run_scenario(aged_expire_on_full_disks);
 }
 
+static void a_clock_that_is_behind_loses_no_unexpired_state(void **cmocka_state)
+{
+    (void)cmocka_state;
+    run_scenario(aged_expire_with_clock_behind);
+}
+
 static void expiry_waits_if_its_snapshot_does_not_fit(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -480,6 +486,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_purge_reaches_the_oldest_snapshot_after_a_failure),
         cmocka_unit_test(each_server_warns_once_while_retention_cannot_check_for_purges),
         cmocka_unit_test(a_full_disk_loses_no_unexpired_state),
+        cmocka_unit_test(a_clock_that_is_behind_loses_no_unexpired_state),
         cmocka_unit_test(expiry_waits_if_its_snapshot_does_not_fit),
         cmocka_unit_test(a_server_reports_states_that_it_cannot_read)};
 

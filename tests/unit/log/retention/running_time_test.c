@@ -75,6 +75,26 @@ TEST_WITH(downtime_and_a_corrected_clock_delay_expiry_for_one_period, setup, NUL
     assert_int_equal(run(MINUTE, 0), 0);
 }
 
+TEST_WITH(what_a_clock_showed_briefly_is_recent_for_one_period, setup, NULL)
+{
+    struct recent_times recent;
+    uint64_t shown_ms;
+
+    (void)run(2 * AGE, 0);
+    shown_ms = true_ms - 45 * DAY;
+    (void)run(5 * MINUTE, -45 * DAY);
+    (void)run(AGE - DAY, 0);
+    recent = running_time_recent(&record, now_ms, AGE);
+    assert_true(running_time_is_recent(&recent, shown_ms - MINUTE));
+    assert_true(running_time_is_recent(&recent, shown_ms + 11 * MINUTE));
+    assert_false(running_time_is_recent(&recent, shown_ms - 60 * MINUTE));
+    assert_false(running_time_is_recent(&recent, shown_ms + 60 * MINUTE));
+    assert_false(running_time_is_recent(&recent, true_ms - AGE - 1));
+    (void)run(DAY + MINUTE, 0);
+    recent = running_time_recent(&record, now_ms, AGE);
+    assert_false(running_time_is_recent(&recent, shown_ms + 11 * MINUTE));
+}
+
 TEST_WITH(many_jumps_do_not_push_the_true_time_out, setup, NULL)
 {
     (void)run(2 * DAY, 0);
