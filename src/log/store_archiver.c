@@ -455,6 +455,10 @@ static void retain_done(struct env_job *job)
     struct store_retention *retention = &store->retention;
 
     retention->is_under_way = false;
+    if (retention->first != 0) {
+        retention->floor = retention->first;
+        store_tail_trim(&store->tail, retention->floor - 1, 0);
+    }
     if (retention->first > store_repair_state(store)->first && !store->is_closing) {
         struct repair_state state = *store_repair_state(store);
 

@@ -65,6 +65,7 @@ struct store_archiver {
 /* The step that drops what retention no longer covers. */
 struct store_retention {
     uint64_t first; /* The oldest entry once a round has dropped some; else 0. */
+    uint64_t floor; /* The last such value, for the loop thread. */
     struct env_timer *timer;
     struct env_job job;
     bool is_under_way;

@@ -53,7 +53,8 @@ static bool find_place(struct store *store, uint64_t index, struct place *out_pl
         return out_place->run != NULL;
     }
     item = store_tail_find(&store->tail, index);
-    if (item == NULL) {
+    if (item == NULL ||
+        index < store->retention.floor) { /* A run may begin with dropped entries. */
         return false;
     }
     out_place->run = item->run;

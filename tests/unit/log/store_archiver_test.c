@@ -340,6 +340,30 @@ static void a_store_trims_by_itself(void **cmocka_state)
     trims_by_itself(rig);
 }
 
+/* A leader would send them to a new server. */
+static void dropped_entries_are_not_read_from_memory(void **cmocka_state)
+{
+    struct store_rig *rig = *cmocka_state;
+    AUTO(run_unref) struct run *run = NULL;
+    uint32_t position;
+    uint64_t first;
+
+    rig->options.retention_bytes = 1;
+    store_rig_open(rig);
+    store_rig_write(rig, 1, 1, 10, 100);
+    store_rig_write(rig, 11, 1, 4 * ARCHIVE_GROUP_MAX, 100);
+    store_rig_archive(rig, 10 + 4 * ARCHIVE_GROUP_MAX);
+    assert_int_equal(store_rig_image(rig, 3 * ARCHIVE_GROUP_MAX, 100), ERR_OK);
+    for (int i = 0; (first = store_repair_state(rig->store)->first) <= 11; i++) {
+        assert_true(i < 10000);
+        posix_world_run_for(&rig->world, 1);
+    }
+    assert_null(store_find(rig->store, 1, &position));
+    assert_int_equal(store_rig_read(rig, first - 1, 1, 1000, &run), ERR_GONE);
+    run = store_find(rig->store, first, &position);
+    assert_non_null(run);
+}
+
 static void a_store_drops_what_stayed_in_slots(void **cmocka_state)
 {
     struct store_rig *rig = *cmocka_state;
@@ -454,6 +478,7 @@ int main(void)
         TEST(nothing_behind_the_image_is_dropped),
         TEST(a_bound_on_bytes_is_kept),
         TEST(a_store_trims_by_itself),
+        TEST(dropped_entries_are_not_read_from_memory),
         TEST(a_store_drops_what_stayed_in_slots),
         TEST(a_long_group_does_not_stop_retention),
         TEST(steady_writes_are_archived_once_a_delay),
