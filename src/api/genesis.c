@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/genesis.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "api/answer.h"
 #include "api/encryption/seal_keys.h"
 #include "api/genesis_rights.h"
@@ -12,8 +15,10 @@
 #include "schema/builtin.h"
 #include "schema/groups/scheduling/priority_class.h"
 #include "schema/schema_decode.h"
+#include "state/level.h"
 #include "state/object_doc.h"
 #include "state/view_config.h"
+#include "state/view_resource.h"
 #include "writer/admission/service_alloc.h"
 #include "writer/admission/trash_retention.h"
 #include "writer/writing.h"
@@ -116,6 +121,27 @@ static enum err add_priority_class(struct genesis *genesis, const struct priorit
                                : tree->err;
 }
 
+/* Servers before 0.11.0 need the withdrawn rules, and as leaders would add them again. */
+static bool has_older_server(struct genesis *genesis)
+{
+    const struct object *record;
+    struct view_list list;
+
+    if (view_list_resource(&list, genesis->view, bytes_of_string(LEVEL_GROUP),
+            bytes_of_string(LEVEL_RESOURCE), VIEW_ALL_NAMESPACES) != ERR_OK) {
+        return false;
+    }
+    while ((record = view_list_next(&list)) != NULL) {
+        char version[LEVEL_VERSION_MAX + 1];
+
+        (void)snprintf(version, sizeof version, "%.*s", TEXT_OF(level_of(record).version));
+        if (!level_is_cluster(object_key_encoded(record)) && strverscmp(version, "0.11.0") < 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err add_rights(struct genesis *genesis, unsigned number)
 {
     struct tree *tree = &genesis->writing.tree;
@@ -130,6 +156,7 @@ static enum err add_rights(struct genesis *genesis, unsigned number)
         .namespace = answer_text_at(&wanted, "metadata", "namespace"),
         .name = answer_text_at(&wanted, "metadata", "name")};
     struct object *object;
+    bool is_reduced;
     enum err err;
 
     if (tree->err != ERR_OK) {
@@ -141,8 +168,12 @@ static enum err add_rights(struct genesis *genesis, unsigned number)
     }
     err = object_doc_of(object, kind, 0, tree->arena, &there);
     mended = tree_shallow(tree, &there);
-    if (err != ERR_OK || !genesis_rights_mend(tree, &wanted, &mended)) {
+    if (err != ERR_OK) {
         return err;
+    }
+    is_reduced = !has_older_server(genesis) && genesis_rights_withdraw(tree, number, &mended);
+    if (!genesis_rights_mend(tree, &wanted, &mended) && !is_reduced) {
+        return tree->err;
     }
     change =
         (struct writing_change){.kind = kind, .before = object, .old = &there, .is_whole = true};

@@ -22,8 +22,8 @@ struct genesis_options {
     bool omits_dns;              /* Create only the Service of the API, as kube-apiserver does. */
 };
 
-/* Append the body of a command, salt and operations, that makes what is missing in `view`, and adds
- * to roles and bindings what they lack; nothing where nothing is missing. Each operation expects
+/* Append the body of a command, salt and operations, that makes what is missing in `view`, and
+ * reconciles roles and bindings; nothing where nothing is missing. Each operation expects
  * what it found. ERR_INVALID where the range is none, ERR_NO_MEMORY, ERR_TOO_BIG. */
 MUST_USE enum err genesis_command(struct env *env, const struct view *view,
     const struct genesis_options *options, struct buffer *out_body);

@@ -3,12 +3,13 @@
 
 #include "api/answer.h"
 #include "base/text.h"
+#include "schema/field/field.h"
 #include "security/rbac.h"
 
 #define GROUP "rbac.authorization.k8s.io"
 #define AUTOUPDATE "rbac.authorization.kubernetes.io/autoupdate"
 
-enum line_kind { LINE_ROLE, LINE_RULE, LINE_PATHS, LINE_BIND };
+enum line_kind { LINE_ROLE, LINE_RULE, LINE_WITHDRAWN, LINE_PATHS, LINE_BIND };
 
 /* One line of genesis_rights.def. */
 struct line {
@@ -23,6 +24,7 @@ struct line {
 #define ROLE(name, label) {LINE_ROLE, name, label, "", NULL},
 #define AGGREGATE(name, part, label) {LINE_ROLE, name, label, part, NULL},
 #define RULE(groups, resources, verbs) {LINE_RULE, groups, resources, verbs, NULL},
+#define WITHDRAWN(groups, resources, verbs) {LINE_WITHDRAWN, groups, resources, verbs, NULL},
 #define PATHS(paths, verbs) {LINE_PATHS, paths, verbs, NULL, NULL},
 #define NAMED(groups, resources, verbs, names) {LINE_RULE, groups, resources, verbs, names},
 #define SYSTEM_ROLE(name) {LINE_ROLE, name, "", "", NULL, true},
@@ -127,16 +129,26 @@ static struct doc make_aggregation(struct tree *tree, const char *parts)
     return aggregation;
 }
 
+/* The current or the withdrawn rules of the role in line `at`. */
+static struct doc make_rules(struct tree *tree, unsigned at, bool is_withdrawn)
+{
+    struct doc rules = doc_array();
+
+    for (at++; at < LINES_COUNT && !is_object(&lines[at]); at++) {
+        if ((lines[at].kind == LINE_WITHDRAWN) == is_withdrawn) {
+            tree_append(tree, &rules, make_rule(tree, &lines[at]));
+        }
+    }
+    return rules;
+}
+
 static struct doc make_role(struct tree *tree, unsigned at)
 {
     const struct line *line = &lines[at];
     struct doc role = doc_object();
-    struct doc rules = doc_array();
+    struct doc rules = make_rules(tree, at, false);
 
     tree_set(tree, &role, "metadata", make_metadata(tree, line));
-    for (at++; at < LINES_COUNT && !is_object(&lines[at]); at++) {
-        tree_append(tree, &rules, make_rule(tree, &lines[at]));
-    }
     tree_set(tree, &role, "rules", rules.count > 0 ? rules : doc_null());
     if (line->third[0] != '\0') {
         tree_set(tree, &role, "aggregationRule", make_aggregation(tree, line->third));
@@ -182,13 +194,20 @@ static struct doc make_binding(struct tree *tree, const struct line *line)
     return binding;
 }
 
-const char *genesis_rights_make(struct tree *tree, unsigned number, struct doc *out_doc)
+static unsigned find_line(unsigned number)
 {
     unsigned at = 0;
 
     for (; !is_object(&lines[at]) || number > 0; at++) {
         number -= is_object(&lines[at]);
     }
+    return at;
+}
+
+const char *genesis_rights_make(struct tree *tree, unsigned number, struct doc *out_doc)
+{
+    const unsigned at = find_line(number);
+
     if (lines[at].kind == LINE_ROLE) {
         *out_doc = make_role(tree, at);
         return lines[at].is_namespaced ? "roles" : "clusterroles";
@@ -219,17 +238,23 @@ static bool mend_subjects(struct tree *tree, const struct doc *wanted, struct do
     return true;
 }
 
+/* The single permissions in the rules `wanted` that the rules `held` do not give. */
+static struct doc find_missing(struct tree *tree, const struct doc *held, const struct doc *wanted)
+{
+    struct doc missing = doc_array();
+
+    if (tree->err == ERR_OK) {
+        tree->err = rbac_missing(held, wanted, tree->arena, &missing);
+    }
+    return missing;
+}
+
 static bool mend_rules(struct tree *tree, const struct doc *wanted, struct doc *there)
 {
     const struct doc *old = tree_at(there, "rules");
     struct doc rules = old == NULL ? doc_array() : tree_shallow(tree, old);
-    struct doc missing = doc_array();
-    enum err err =
-        rbac_missing(&rules, doc_get(wanted, bytes_of_string("rules")), tree->arena, &missing);
+    struct doc missing = find_missing(tree, &rules, doc_get(wanted, bytes_of_string("rules")));
 
-    if (err != ERR_OK && tree->err == ERR_OK) {
-        tree->err = err;
-    }
     for (uint32_t i = 0; i < missing.count; i++) {
         tree_append(tree, &rules, missing.elements[i]);
     }
@@ -240,13 +265,43 @@ static bool mend_rules(struct tree *tree, const struct doc *wanted, struct doc *
     return true;
 }
 
+static bool is_protected(const struct doc *there)
+{
+    return !text_is(tree_text(tree_at(there, "metadata.annotations"), AUTOUPDATE), "true");
+}
+
 bool genesis_rights_mend(struct tree *tree, const struct doc *wanted, struct doc *there)
 {
-    const struct doc *annotations = tree_at(there, "metadata.annotations");
-
-    if (!text_is(tree_text(annotations, AUTOUPDATE), "true")) {
+    if (is_protected(there)) {
         return false;
     }
     return doc_get(wanted, bytes_of_string("roleRef")) != NULL ? mend_subjects(tree, wanted, there)
                                                                : mend_rules(tree, wanted, there);
+}
+
+bool genesis_rights_withdraw(struct tree *tree, unsigned number, struct doc *there)
+{
+    const struct doc withdrawn = make_rules(tree, find_line(number), true), none = doc_array();
+    struct doc rules = doc_array();
+    bool is_changed = false;
+
+    if (withdrawn.count == 0 || is_protected(there)) {
+        return false;
+    }
+    FOR_EACH (rule, GET_LIST(there, ClusterRole.rules)) {
+        struct doc whole = doc_array(), rest;
+        bool is_reduced;
+
+        tree_append(tree, &whole, *rule);
+        rest = find_missing(tree, &withdrawn, &whole);
+        is_reduced = rest.count < find_missing(tree, &none, &whole).count;
+        is_changed |= is_reduced;
+        FOR_EACH (kept, is_reduced ? &rest : &whole) {
+            tree_append(tree, &rules, *kept);
+        }
+    }
+    if (is_changed) {
+        SET_FIELD(tree, there, ClusterRole.rules, rules);
+    }
+    return is_changed;
 }

@@ -22,4 +22,8 @@ const char *genesis_rights_make(struct tree *tree, unsigned number, struct doc *
  * annotation rbac.authorization.kubernetes.io/autoupdate is not "true". */
 bool genesis_rights_mend(struct tree *tree, const struct doc *wanted, struct doc *there);
 
+/* Remove from `there`, the stored role with that number, what only earlier releases granted. What
+ * an administrator has added stays. False if nothing is removed; the annotation counts as above. */
+bool genesis_rights_withdraw(struct tree *tree, unsigned number, struct doc *there);
+
 #endif

@@ -31,7 +31,8 @@ static bool is_requested(const struct exchange_telling *cursor, const char *reso
     return cursor->resources.size == 0;
 }
 
-/* Begin the next series. It is skipped unless the user may list its resource cluster-wide. */
+/* Begin the next series. It is skipped unless the user may list its resource cluster-wide, or the
+ * subresource "state-metrics", which is only a permission and shows no object. */
 static enum err open_next(struct exchange *exchange, struct metric_text *text)
 {
     struct exchange_telling *cursor = exchange->telling;
@@ -41,7 +42,10 @@ static enum err open_next(struct exchange *exchange, struct metric_text *text)
     object_metrics_kind(cursor->next, &group, &resource);
     action.group = bytes_of_string(group);
     action.resource = bytes_of_string(resource);
-    cursor->is_open = is_requested(cursor, resource) && exchange_may(exchange, &action) &&
+    cursor->allowed.hides_contents = !exchange_may(exchange, &action);
+    action.subresource = bytes_of_string("state-metrics");
+    cursor->is_open = is_requested(cursor, resource) &&
+                      (!cursor->allowed.hides_contents || exchange_may(exchange, &action)) &&
                       object_metrics_begin(cursor->next, &cursor->allowed, text);
     cursor->next++;
     if (!cursor->is_open) {

@@ -9,6 +9,7 @@
 #include "base/pack.h"
 #include "base/text.h"
 #include "base/uuid.h"
+#include "schema/apply/client_side_apply.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 #include "schema/quantity.h"
@@ -160,6 +161,16 @@ static bool is_allowed(struct bytes key, struct bytes keys)
         }
     }
     return false;
+}
+
+/* Any annotation of a Secret or ConfigMap counts, because tools other than kubectl have their own.
+ */
+static bool is_hidden(
+    const struct series *series, const struct object_metrics_allowed *allowed, struct bytes key)
+{
+    return allowed->hides_contents && series->form == ANNOTATIONS &&
+           (series->kind == KIND_OF_SECRET || series->kind == KIND_OF_CONFIG_MAP ||
+               text_is(key, CLIENT_SIDE_APPLY_ANNOTATION));
 }
 
 /* The allowlisted label or annotation keys for this series. */
@@ -522,7 +533,7 @@ static void add_labels(const struct sampler *sampler, const struct doc *all)
     }
     for (uint32_t i = 0; i < tree_count(all) && count < PAIRS_MAX; i++) {
         struct bytes key = doc_key(&all->members[i]);
-        if (is_allowed(key, keys)) {
+        if (is_allowed(key, keys) && !is_hidden(sampler->series, sampler->allowed, key)) {
             pairs[count++] = (struct pair){.key = key,
                 .name = name_of(sampler->arena, is_label ? "label_" : "annotation_", key),
                 .value = doc_bytes(&all->members[i].value)};

@@ -22,6 +22,7 @@
  */
 struct object_metrics_allowed {
     struct bytes labels, annotations;
+    bool hides_contents; /* Omit the annotations into which tools copy an object's contents. */
 };
 
 /* How many series there are. */

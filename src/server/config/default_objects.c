@@ -119,10 +119,22 @@ static void note_deletion(struct default_objects *defaults, const struct change 
     }
 }
 
+/* The default roles change when the last server is upgraded, which need not change the leader. */
+static bool is_server_version(const struct change *change)
+{
+    static const char prefix[] = LEVEL_GROUP "\0" LEVEL_RESOURCE; /* With its final zero byte. */
+    const struct bytes key = change_key(change);
+
+    return change->before != NULL && key.size > sizeof prefix &&
+           memcmp(key.base, prefix, sizeof prefix) == 0;
+}
+
 void default_objects_observe(struct default_objects *defaults, const struct change_list *changes)
 {
     for (uint32_t i = 0; changes != NULL && i < changes->count; i++) {
-        if (changes->items[i].after == NULL) {
+        if (is_server_version(&changes->items[i])) {
+            env_timer_start(defaults->recreation, RECREATION_MS, 0);
+        } else if (changes->items[i].after == NULL) {
             note_deletion(defaults, &changes->items[i]);
         }
     }

@@ -111,3 +111,60 @@ TEST_WITH(object_metrics_need_the_list_permission, setup, teardown)
     api_answer_deinit(&answer);
     request("GET", "/metrics/state", "Impersonate-User: bob\r\n", "", 403);
 }
+
+#define RBAC "/apis/rbac.authorization.k8s.io/v1/"
+#define SCRAPER "Impersonate-User: scraper\r\n"
+#define COPY "\"kubectl.kubernetes.io/last-applied-configuration\":\"canary\""
+
+static void bind_scraper(void)
+{
+    api_rig_make_cluster(&rig);
+    request("POST", RBAC "clusterrolebindings", json,
+        "{\"metadata\":{\"name\":\"b\"},\"roleRef\":{\"kind\":\"ClusterRole\",\"name\":"
+        "\"reckon:state-metrics\"},\"subjects\":[{\"kind\":\"User\",\"name\":\"scraper\"}]}",
+        201);
+    make_map("a", ",\"annotations\":{\"original\":\"canary\"}");
+    request("POST", "/api/v1/namespaces/one/secrets", json,
+        "{\"metadata\":{\"name\":\"a\",\"annotations\":{\"original\":\"canary\"}}}", 201);
+    request("POST", "/api/v1/namespaces/one/resourcequotas", json,
+        "{\"metadata\":{\"name\":\"a\",\"annotations\":{\"team\":\"blue\"," COPY "}}}", 201);
+}
+
+static struct bytes body_of(const struct api_answer *response)
+{
+    return bytes_of(
+        response->text.base + response->body_at, response->text.size - response->body_at);
+}
+
+TEST_WITH(the_built_in_role_scrapes_all_series_and_lists_no_secret, setup, teardown)
+{
+    struct api_answer complete;
+
+    bind_scraper();
+    read_state("metric-labels-allowlist=*=[*]", "");
+    complete = answer;
+    read_state("metric-labels-allowlist=*=[*]", SCRAPER);
+    assert_true(EXPECT_SAMPLE("kube_secret_info{", "} 1", "\"a\""));
+    assert_true(bytes_are_equal(body_of(&answer), body_of(&complete)));
+    api_answer_deinit(&answer);
+    api_answer_deinit(&complete);
+    request("GET", "/api/v1/secrets", SCRAPER, "", 403);
+    request("GET", "/api/v1/configmaps", SCRAPER, "", 403);
+    request("GET", "/api/v1/nodes", SCRAPER, "", 200);
+}
+
+TEST_WITH(copies_of_contents_in_annotations_need_the_list_permission, setup, teardown)
+{
+    static const char *const series[] = {"kube_secret_annotations{", "kube_configmap_annotations{",
+        "kube_resourcequota_annotations{"};
+
+    bind_scraper();
+    for (int is_admin = 0; is_admin <= 1; is_admin++) {
+        read_state("metric-annotations-allowlist=*=[*]", is_admin ? "" : SCRAPER);
+        for (size_t i = 0; i < sizeof series / sizeof series[0]; i++) {
+            assert_int_equal(EXPECT_SAMPLE(series[i], "} 1", "canary"), is_admin);
+        }
+        assert_true(EXPECT_SAMPLE(series[2], "} 1", "annotation_team=\"blue\""));
+        api_answer_deinit(&answer);
+    }
+}

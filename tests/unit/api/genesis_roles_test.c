@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What reckon's own roles allow, and how stored default roles and bindings are reconciled. */
+#include "api/genesis.h"
+
+#include "api/rights.h"
+#include "base/auto.h"
+#include "base/text.h"
+#include "state/level.h"
+#include "support/api_rig.h"
+#include "support/case_text.h"
+#include "unit/unit.h"
+
+#define RBAC "/apis/rbac.authorization.k8s.io/v1/"
+#define ROLES RBAC "clusterroles/"
+#define BINDINGS RBAC "clusterrolebindings/"
+#define AUTOUPDATE "rbac.authorization.kubernetes.io/autoupdate"
+#define METRICS "reckon:state-metrics"
+
+static struct api_rig rig;
+static struct api_answer answer;
+static struct rights rights;
+
+static int setup(void **cmocka_state)
+{
+    (void)cmocka_state;
+    api_rig_init_simulated(&rig);
+    api_rig_make_cluster(&rig);
+    return 0;
+}
+
+static int teardown(void **cmocka_state)
+{
+    (void)cmocka_state;
+    rights_deinit(&rights);
+    api_answer_deinit(&answer);
+    api_rig_deinit(&rig);
+    return 0;
+}
+
+static void ask(const char *method, const char *path, const char *yaml)
+{
+    api_answer_deinit(&answer);
+    api_rig_request(
+        &rig, method, path, "Content-Type: application/yaml\r\n", bytes_of_string(yaml), &answer);
+    assert_in_range(answer.code, 200, 201);
+}
+
+/* Returns whether anything was written. */
+static bool reconcile(void)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 4 << 20};
+    AUTO(view_release) struct view *view = state_view(rig.state);
+
+    assert_int_equal(
+        genesis_command(rig.world.env, view, &(struct genesis_options){0}, &body), ERR_OK);
+    if (body.size > 0) {
+        api_rig_apply(&rig, buffer_bytes(&body));
+    }
+    return body.size > 0;
+}
+
+/* The user has the name of the role. */
+static void bind_role(const char *role)
+{
+    ask("POST", RBAC "clusterrolebindings",
+        PRINTED("{metadata: {name: '%s'}, roleRef: {kind: ClusterRole, name: '%s'}, "
+                "subjects: [{kind: User, name: '%s'}]}",
+            role, role, role));
+}
+
+static bool allows(const char *role, struct rbac_action action)
+{
+    AUTO(view_release) struct view *view = state_view(rig.state);
+
+    return rbac_allows(
+        rights_get(&rights, view), &(struct rbac_user){.name = bytes_of_string(role)}, &action);
+}
+
+static bool allows_verb(const char *role, const char *verb, const char *group, const char *resource)
+{
+    struct rbac_action action = {.verb = bytes_of_string(verb),
+        .group = bytes_of_string(group),
+        .subresource = bytes_of_string(resource)};
+
+    (void)text_next(&action.subresource, '/', &action.resource);
+    return allows(role, action);
+}
+
+/* -- Permissions ------------------------------------------------------------------------------- */
+
+#define QUERIES                                                                                    \
+    "/at/1/api /record/blame /record/changes /record/diff /record/history /record/images "         \
+    "/record/incidents /record/mirror /record/who-can /record/why "
+#define PROOFS "/record/actors /record/log/key "
+
+/* The table of built-in roles in docs/security/access-control.md. */
+static const struct role {
+    const char *name, *paths, *reads;
+} roles[] = {{"reckon:past", QUERIES "/record/backtest ", ""},
+    {"reckon:auditor", QUERIES PROOFS "/record/reads ", NULL},
+    {"reckon:rollback", "/record/rollback ", ""}, {"reckon:check", "/record/check ", ""},
+    {"reckon:proofs", PROOFS, ""}, {"reckon:fork", "/record/fork ", ""},
+    {METRICS, "/metrics/state ", "nodes"}};
+
+static void check_paths(const struct role *role)
+{
+    struct bytes path, rest = bytes_of_string(QUERIES PROOFS
+                           "/record/backtest /record/reads /record/rollback /record/check "
+                           "/record/fork /record/import /record/server /metrics /metrics/state");
+
+    while (text_next(&rest, ' ', &path)) {
+        const bool is_allowed =
+            allows(
+                role->name, (struct rbac_action){.verb = bytes_of_string("get"), .path = path}) ||
+            allows(role->name, (struct rbac_action){.verb = bytes_of_string("post"), .path = path});
+
+        assert_int_equal(is_allowed, strstr(role->paths, PRINTED("%.*s ", TEXT_OF(path))) != NULL);
+    }
+}
+
+static void check_resource(const struct role *role, const char *group, const char *resource)
+{
+    static const char *const writes[] = {"create", "update", "patch", "delete", "deletecollection",
+        "impersonate", "escalate", "bind"};
+    const bool reads = allows_verb(role->name, "get", group, resource) ||
+                       allows_verb(role->name, "list", group, resource) ||
+                       allows_verb(role->name, "watch", group, resource);
+
+    for (size_t i = 0; i < sizeof writes / sizeof writes[0]; i++) {
+        assert_false(allows_verb(role->name, writes[i], group, resource));
+    }
+    if (role->reads != NULL) {
+        assert_int_equal(reads, group[0] == '\0' && strcmp(resource, role->reads) == 0);
+    }
+}
+
+TEST_WITH(each_own_role_allows_its_job_and_nothing_else, setup, teardown)
+{
+    static const char *const sensitive[] = {"secrets", "pods/exec", "pods/attach",
+        "pods/portforward", "pods/proxy", "services/proxy", "nodes/proxy"};
+    size_t count;
+    const struct schema_kind *kinds = schema_kinds(&count);
+
+    for (const struct role *role = roles; role < roles + sizeof roles / sizeof roles[0]; role++) {
+        const struct role strict = {.name = role->name, .reads = ""};
+
+        bind_role(role->name);
+        check_paths(role);
+        for (size_t i = 0; i < count; i++) {
+            if (kinds[i].plural[0] != '\0') {
+                check_resource(role, kinds[i].group, kinds[i].plural);
+            }
+        }
+        for (size_t i = 0; i < sizeof sensitive / sizeof sensitive[0]; i++) {
+            check_resource(&strict, "", sensitive[i]);
+        }
+    }
+}
+
+/* -- Upgrades ---------------------------------------------------------------------------------- */
+
+/* Rules of version 0.10.0, to which an administrator has added `endpoints`. */
+static void store_old_metrics_role(const char *autoupdate)
+{
+    bind_role(METRICS);
+    ask("PUT", ROLES METRICS,
+        PRINTED("{metadata: {name: '" METRICS "', annotations: {" AUTOUPDATE ": '%s'}}, rules: ["
+                "{nonResourceURLs: [/metrics/state], verbs: [get]}, "
+                "{apiGroups: [''], resources: [configmaps, endpoints, nodes, secrets], "
+                "verbs: [list, watch]}, "
+                "{apiGroups: [batch], resources: [cronjobs, jobs], verbs: [list, watch]}]}",
+            autoupdate));
+}
+
+TEST_WITH(the_scraper_loses_its_old_rules_with_the_last_old_server, setup, teardown)
+{
+    store_old_metrics_role("true");
+    api_rig_put_level(&rig, LEVEL_CLUSTER, "0.9.0", LEVEL_NEWEST);
+    api_rig_put_level(&rig, "1", "0.11.0", LEVEL_NEWEST);
+    api_rig_put_level(&rig, "2", "0.10.0", LEVEL_NEWEST);
+    assert_true(reconcile());
+    assert_true(allows_verb(METRICS, "list", "", "secrets/state-metrics"));
+    assert_true(allows_verb(METRICS, "list", "batch", "jobs"));
+    api_rig_put_level(&rig, "2", "0.11.0", LEVEL_NEWEST);
+    assert_true(reconcile());
+    assert_false(allows_verb(METRICS, "list", "", "secrets"));
+    assert_false(allows_verb(METRICS, "watch", "", "secrets"));
+    assert_false(allows_verb(METRICS, "list", "batch", "jobs"));
+    assert_true(allows_verb(METRICS, "watch", "", "nodes"));
+    assert_true(allows_verb(METRICS, "watch", "", "endpoints"));
+    assert_false(reconcile());
+}
+
+TEST_WITH(a_protected_role_keeps_its_old_rules, setup, teardown)
+{
+    store_old_metrics_role("false");
+    assert_false(reconcile());
+}
