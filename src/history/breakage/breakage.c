@@ -195,11 +195,15 @@ static const struct resource {
 
 static bool is_visible(const struct breakage *breakage, const struct breakage_finding *finding)
 {
+    const struct breakage_request *request = &breakage->request;
     const struct bytes keys[] = {finding->subject, finding->target, finding->evidence[0],
         finding->evidence[1], finding->evidence[2]};
 
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
-        if (keys[i].size > 0 && !breakage->request.may_read(breakage->request.data, keys[i])) {
+        const bool needs_values = i > 1 && !finding->needs_no_values;
+
+        if (keys[i].size > 0 && !(needs_values ? request->may_read(request->data, keys[i])
+                                               : request->may_read_keys(request->data, keys[i]))) {
             return false;
         }
     }
@@ -334,6 +338,9 @@ struct breakage *breakage_create(const struct breakage_request *request)
         .arena.size_max = ARENA_MAX,
         .tree.arena = &breakage->arena,
         .scratch.size_max = ARENA_MAX};
+    if (request->may_read_keys == NULL) {
+        breakage->request.may_read_keys = request->may_read;
+    }
     init_maps(breakage);
     breakage->lacks_secrets = mirror_read(request->after, &breakage->scratch, &status) == ERR_OK &&
                               GET_BOOL(&status, MirrorStatus.withoutSecrets);

@@ -16,6 +16,10 @@
 #include "writer/secret.h"
 
 #define BREAKAGE_FINDINGS_MAX 1000
+/* The check of an uncertain finding, and the reason of an omission, where the user's permissions
+ * keep the change itself from being checked. Both depend on nothing that the user may not read. */
+#define BREAKAGE_UNREADABLE_CHECK "Unreadable"
+#define BREAKAGE_UNREADABLE_REASON "unreadable"
 
 struct breakage;
 struct breakage_usage;
@@ -33,6 +37,8 @@ struct breakage_request {
     uint64_t now_ms;
     struct secret_decrypter decrypter; /* May be zeroed. */
     bool (*may_read)(void *data, struct bytes key);
+    /* The same, but of a Secret only its name and keys are needed. NULL: as `may_read`. */
+    bool (*may_read_keys)(void *data, struct bytes key);
     void *data;
 };
 
@@ -48,6 +54,7 @@ struct breakage_finding {
     bool is_uncertain;     /* The objects do not tell whether it breaks. */
     bool is_latent;        /* Running pods work until they are replaced. */
     bool is_inferred;      /* It relies on a convention, such as that pods declare their ports. */
+    bool needs_no_values;  /* Like `target`, `evidence` reveals no value of a Secret. */
     struct breakage_finding *next;
 };
 

@@ -2,6 +2,7 @@
 #include "history/breakage/breakage_access.h"
 
 #include "base/text.h"
+#include "history/breakage/breakage.h"
 #include "history/coverage/coverage.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
@@ -20,8 +21,16 @@ static const enum builtin kinds[] = {KIND_DEPLOYMENT, KIND_POD, KIND_SERVICE, KI
     KIND_RUNTIME_CLASS, KIND_VALIDATING_ADMISSION_POLICY, KIND_VALIDATING_WEBHOOK_CONFIGURATION,
     KIND_MUTATING_WEBHOOK_CONFIGURATION, KIND_API_SERVICE};
 
+/* The kinds through which a change can break its own namespace. The role `view` has them all. */
+static bool is_essential(const struct schema_kind *kind)
+{
+    return kind->is_namespaced && kind->builtin != KIND_SECRET && kind->builtin != KIND_ROLE &&
+           kind->builtin != KIND_ROLE_BINDING;
+}
+
 /* The resources that the user may not read in `namespace`, or cluster-wide if that is empty. */
-static struct bytes list_denied(const struct breakage_access *access, struct bytes namespace)
+static struct bytes list_denied(
+    const struct breakage_access *access, struct bytes namespace, bool is_essential_only)
 {
     struct bytes names = bytes_of_string("");
     uint32_t count = 0;
@@ -33,7 +42,7 @@ static struct bytes list_denied(const struct breakage_access *access, struct byt
         struct object_key_bytes encoded;
 
         key.namespace = namespace;
-        if ((kind->is_namespaced || namespace.size == 0) &&
+        if ((is_essential_only ? is_essential(kind) : kind->is_namespaced || namespace.size == 0) &&
             object_key_encode(&key, &encoded) == ERR_OK &&
             !access->may_read(access->data, object_key_bytes_of(&encoded)) &&
             ++count <= NAMES_SHOWN) {
@@ -49,7 +58,7 @@ static struct bytes list_denied(const struct breakage_access *access, struct byt
 static void describe(const struct breakage_access *access, const char *where,
     struct bytes namespace, struct doc *omitted)
 {
-    const struct bytes denied = list_denied(access, namespace);
+    const struct bytes denied = list_denied(access, namespace, false);
 
     if (denied.size > 0) {
         tree_append(access->tree, omitted,
@@ -81,11 +90,37 @@ bool breakage_access_needs(struct bytes resource)
     return schema_list_has(others, resource);
 }
 
+static struct doc copy_omissions(struct tree *tree, const struct doc *answer)
+{
+    const struct doc *earlier = GET(answer, Plan.notChecked);
+
+    return earlier != NULL ? tree_shallow(tree, earlier) : doc_array();
+}
+
+bool breakage_access_require(
+    const struct breakage_access *access, struct bytes namespace, struct doc *answer)
+{
+    const struct bytes denied = list_denied(access, namespace, true);
+    struct doc omitted;
+
+    if (denied.size == 0) {
+        return true;
+    }
+    omitted = copy_omissions(access->tree, answer);
+    tree_append(access->tree, &omitted,
+        coverage_omission(access->tree, BREAKAGE_UNREADABLE_REASON,
+            text_format(access->tree->arena,
+                "the change affects %s%.*s, where a check needs get on %.*s",
+                namespace.size > 0 ? "the namespace " : "all namespaces", TEXT_OF(namespace),
+                TEXT_OF(denied))));
+    SET_FIELD(access->tree, answer, Plan.notChecked, omitted);
+    return false;
+}
+
 void breakage_access_describe(
     const struct breakage_access *access, const struct doc *namespaces, struct doc *answer)
 {
-    const struct doc *earlier = GET(answer, Plan.notChecked);
-    struct doc omitted = earlier != NULL ? tree_shallow(access->tree, earlier) : doc_array();
+    struct doc omitted = copy_omissions(access->tree, answer);
 
     FOR_EACH (namespace, namespaces) {
         describe(access, "in the namespace ", doc_bytes(namespace), &omitted);

@@ -181,6 +181,7 @@ void breakage_check_binding(struct breakage_state *state, const struct object *b
         breakage_differs(state->breakage, own, "subjects", NULL) ? binding : NULL, "subjects",
         NULL);
 
+    breakage_check_readable(state, role, BREAKAGE_NO_TEXT);
     if (user.size > 0) {
         breakage_report(state,
             (struct breakage_finding){.check = "MissingObject", .target = role, .evidence = {user}},

@@ -17,6 +17,27 @@ void breakage_report_missing(struct breakage_state *state, struct bytes key, boo
         "%s does not exist%s", breakage_name(state, key), doubt);
 }
 
+void breakage_check_readable(struct breakage_state *state, struct bytes key, struct bytes part)
+{
+    struct breakage *breakage = state->breakage;
+    const char *name;
+
+    if (!breakage->request.is_dry_run || key.size == 0 ||
+        breakage_get(&breakage->before, breakage->subject) ==
+            breakage_get(&breakage->after, breakage->subject) ||
+        breakage->request.may_read_keys(breakage->request.data, key)) {
+        return;
+    }
+    name = breakage_name(state, key);
+    breakage_report(state,
+        (struct breakage_finding){.check = BREAKAGE_UNREADABLE_CHECK,
+            .detail = text_format(
+                &breakage->scratch, "%s%s%.*s", name, part.size > 0 ? "/" : "", TEXT_OF(part)),
+            .is_latent = true,
+            .is_uncertain = true},
+        "it refers to %s, which you may not get", name);
+}
+
 static bool is_removed(struct breakage_state *state, struct bytes key)
 {
     return breakage_get(state, key) == NULL && breakage_existed(state, key);
@@ -144,9 +165,12 @@ static void check_config(struct breakage_state *state, const struct breakage_wor
         bool is_exact = reference->is_live || reference->alias.size > 0;
 
         if (reference->is_optional || key.size == 0 ||
-            text_is(reference->name, "kube-root-ca.crt") ||
-            (is_exact && reference->key.size > 0 &&
-                check_generated_key(state, key, reference->key))) {
+            text_is(reference->name, "kube-root-ca.crt")) {
+            continue;
+        }
+        breakage_check_readable(state, key, reference->key);
+        if (is_exact && reference->key.size > 0 &&
+            check_generated_key(state, key, reference->key)) {
             continue;
         }
         if (object == NULL) {
@@ -183,6 +207,12 @@ static void check_pull_secrets(
 
 /* -- Storage and probes ------------------------------------------------------------------------ */
 
+static void check_class_readable(struct breakage_state *state, struct bytes name)
+{
+    breakage_check_readable(
+        state, breakage_key(state, KIND_STORAGE_CLASS, name, name), BREAKAGE_NO_TEXT);
+}
+
 /* A class needs no StorageClass object if its volumes are created by hand. */
 static void check_class(struct breakage_state *state, struct bytes name, struct bytes claim)
 {
@@ -212,8 +242,10 @@ static void check_claims(struct breakage_state *state, const struct breakage_wor
     struct doc templates = breakage_peek(state, workload->object, "spec", "volumeClaimTemplates");
 
     FOR_EACH (template, &templates) {
-        check_class(state, GET_TEXT(template, PersistentVolumeClaim.spec.storageClassName),
-            BREAKAGE_NO_TEXT);
+        const struct bytes name = GET_TEXT(template, PersistentVolumeClaim.spec.storageClassName);
+
+        check_class_readable(state, name);
+        check_class(state, name, BREAKAGE_NO_TEXT);
     }
     FOR_EACH (volume, GET_LIST(&workload->pod.spec, PodSpec.volumes)) {
         struct bytes key =
@@ -244,6 +276,7 @@ void breakage_check_claim(struct breakage_state *state, const struct object *cla
         object_peek_has(claim, "spec", "volumeName")) {
         return;
     }
+    check_class_readable(state, name);
     for (const struct breakage_finding *found = state->breakage->first; found != NULL;
          found = found->next) {
         if (bytes_are_equal(found->target, breakage_key(state, KIND_STORAGE_CLASS, name, name))) {

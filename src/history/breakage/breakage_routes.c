@@ -28,9 +28,11 @@ static bool has_kind(const struct doc *reference, const char *kind)
 
 static void check_reference(struct breakage_state *state, const struct doc *reference)
 {
-    breakage_check_call(
-        state, (struct breakage_call){.service = key_of(state, KIND_SERVICE, reference),
-                   .port = (uint16_t)tree_int(reference, "port")});
+    const struct bytes service = key_of(state, KIND_SERVICE, reference);
+
+    breakage_check_readable(state, service, BREAKAGE_NO_TEXT);
+    breakage_check_call(state,
+        (struct breakage_call){.service = service, .port = (uint16_t)tree_int(reference, "port")});
 }
 
 static void check_certificate(struct breakage_state *state, struct bytes key, struct bytes host)
@@ -41,6 +43,7 @@ static void check_certificate(struct breakage_state *state, struct bytes key, st
                               : host_certificate_problem(tree_text(&values, "tls.crt"), host,
                                     state->breakage->request.now_ms);
 
+    breakage_check_readable(state, key, host);
     if (problem != NULL && key.size > 0) {
         const char *doubt = breakage_doubt(state, key);
 
@@ -48,6 +51,7 @@ static void check_certificate(struct breakage_state *state, struct bytes key, st
             (struct breakage_finding){.check = "BadCertificate",
                 .detail = host,
                 .evidence = {key},
+                .needs_no_values = breakage_get(state, key) == NULL,
                 .is_uncertain = doubt[0] != '\0'},
             "the certificate for %.*s in %s %s%s",
             TEXT_OF(host.size > 0 ? host : bytes_of_string("its hosts")), breakage_name(state, key),
@@ -187,6 +191,7 @@ static void check_class(
     struct bytes old = breakage_key(state, KIND_INGRESS_CLASS, BREAKAGE_NO_TEXT,
         object_peek_text(before, "spec", "ingressClassName"));
 
+    breakage_check_readable(state, key, BREAKAGE_NO_TEXT);
     if (key.size > 0 && breakage_get(state, key) == NULL && breakage_existed(state, old)) {
         breakage_report_missing(state, key, false);
     }
@@ -305,6 +310,7 @@ static void check_parent(struct breakage_state *state, const struct doc *parent)
         return;
     }
     key = breakage_keep(state->breakage, object_key_bytes_of(&encoded));
+    breakage_check_readable(state, key, section);
     listeners = breakage_peek(state, breakage_get(state, key), "spec", "listeners");
     FOR_EACH (listener, &listeners) {
         has_listener |= bytes_are_equal(tree_text(listener, "name"), section);

@@ -345,6 +345,21 @@ void plan_print_warnings(const struct doc *answer, struct arena *arena)
     print_breakage(&(struct plan_print){.arena = arena}, answer, stderr);
 }
 
+static bool lacks_permissions(const struct doc *answer)
+{
+    FOR_EACH (finding, GET_LIST(answer, Plan.uncertain)) {
+        if (TEXT_IS(finding, BreakageFinding.check, BREAKAGE_UNREADABLE_CHECK)) {
+            return true;
+        }
+    }
+    FOR_EACH (omission, GET_LIST(answer, Plan.notChecked)) {
+        if (TEXT_IS(omission, Omission.reason, BREAKAGE_UNREADABLE_REASON)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err plan_print_check_breakage(const struct doc *answer, bool is_strict, struct error *error)
 {
     const char *flag = is_strict ? "--fail-on-uncertain" : "--fail-on-breakage";
@@ -368,6 +383,9 @@ enum err plan_print_check_breakage(const struct doc *answer, bool is_strict, str
         problem = "the change is too large to check completely";
     } else if (TEXT_IS(answer, Plan.verdict, "breaks")) {
         problem = "the change would destroy data; --delete-data accepts that";
+    } else if (lacks_permissions(answer)) {
+        problem = "could not tell, because you may not read all that the change affects or refers "
+                  "to. For Secrets, secrets/metadata is enough";
     } else if (is_strict && !TEXT_IS(answer, Plan.verdict, "fine")) {
         problem = "not everything could be checked";
     }

@@ -49,7 +49,9 @@ TEST(a_custom_kind_with_a_built_in_name_has_its_group)
 TEST(only_a_complete_check_for_breakage_passes)
 {
     static const char *const unchecked[] = {"{}", "{breakage: [], staleSince: T}",
-        "{breakage: [], incomplete: true}", "{breakage: [], mirror: true, refused: 1}"};
+        "{breakage: [], incomplete: true}", "{breakage: [], mirror: true, refused: 1}",
+        "{breakage: [], uncertain: [{check: Unreadable}]}",
+        "{breakage: [], notChecked: [{reason: unreadable}]}"};
     struct error error = {0};
 
     assert_int_equal(plan_print_check_breakage(yaml_doc("breakage: []"), false, &error), ERR_OK);
