@@ -441,7 +441,7 @@ def shop(user):
     step = yaml.safe_load(workflow)["jobs"]["check"]["steps"][1]["run"]
     objects = next(versions(False))[0]
     user.run("set -e\n" + roles.replace("\n", " --dry-run=client\n", 1))
-    user.mark(user.key("ClusterRole", "read-all"),
+    user.mark(user.key("ClusterRole", "pull-requests"),
               user.key("ClusterRoleBinding", "pull-requests-read"))
     write(user, "chart/Chart.yaml", [CHART])
     write(user, "chart/templates/all.yaml", objects)
@@ -449,14 +449,21 @@ def shop(user):
     snapshot(user)
     objects[4]["metadata"]["annotations"] = {"copy": "barley"}
     objects[4]["stringData"]["added"] = "barley"
-    write(user, "chart/templates/all.yaml", objects[1:])
-    user.run("RUNNER_TEMP=. CREDENTIAL=$(%s)\n%s" % (
-        issue.split("|")[0].replace("prod-mirror", "mirror"), step), fails=True)
-    user.run("cat comment.md")
-    expect(re.search("Would break.*deployment/web.*- delete configmap/web", user.output, re.DOTALL),
-           "the finding, then the diff")
-    expect("data.added" in user.output and not re.search("barley|bytes", user.output),
-           "only the names of a Secret's fields")
+    for data in "mirror", user.cluster.source:
+        job_step = "RUNNER_TEMP=. CREDENTIAL=$(%s)\n%s" % (
+            issue.split("|")[0].replace("prod-mirror", str(data)), step)
+        write(user, "chart/templates/all.yaml", objects)
+        user.run(job_step)
+        write(user, "chart/templates/all.yaml", objects[1:])
+        user.run(job_step, fails=True)
+        user.run("cat comment.md")
+        expect(re.search("Would break.*deployment/web.*- delete configmap/web", user.output,
+                         re.DOTALL), "the finding, then the diff")
+        expect("data.added" in user.output and not re.search("barley|bytes", user.output),
+               "only the names of a Secret's fields")
+        for words in "get secrets", "get secret login":
+            user.run("kubectl --kubeconfig check.kubeconfig -n shop " + words, fails=True)
+            expect("forbidden" in user.output, "the role reads no Secret")
 
 
 CASES = [helm, helm_client_side, helm_hooks, helm_storage, argo_cd_hooks, argo_cd_options, flux,

@@ -132,7 +132,8 @@ bool exchange_batch_read_release(struct exchange *exchange, struct bytes text);
 /* Add the release's Namespace to the items of `request`, if the tool would create it. */
 bool exchange_batch_add_namespace(struct exchange *exchange, struct doc *request);
 
-/* Whether RBAC lets the user do this to the object. Sends no response. */
+/* Whether RBAC lets the user do this to the object. Sends no response. With the role reckon:check,
+ * secrets/metadata counts as reading a Secret. */
 bool exchange_batch_may(
     struct exchange *exchange, const char *verb, const struct rollback_scope *scope);
 
@@ -148,10 +149,12 @@ bool exchange_batch_is_pruned_hook(
     struct exchange *exchange, const struct exchange_batch_document *document);
 
 /* exchange_batch_secret.c: for a dry run, put the `live` values into an unshared `manifest` where
- * its own are the same or cannot be compared. `live` may be NULL. */
-void exchange_batch_adapt_secret(struct exchange *exchange,
+ * its own are the same or cannot be compared. `live` may be NULL. With `hides_values`, the
+ * result depends on none of its values and annotations. Returns why the document is refused; empty
+ * if it is not. */
+struct bytes exchange_batch_adapt_secret(struct exchange *exchange,
     const struct exchange_batch_document *document, struct tree *tree, struct doc *manifest,
-    const struct doc *live);
+    const struct doc *live, bool hides_values);
 
 /* exchange_batch_record.c: fill in the batch's `record`, and say what is unknown about the release.
  */

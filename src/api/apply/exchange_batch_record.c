@@ -8,6 +8,7 @@
 #include "base/doc_json.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "history/breakage/breakage.h"
 #include "history/releases/helm_payload.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -204,6 +205,11 @@ void exchange_batch_read_record(struct exchange *exchange)
     batch->is_of_flux = batch->prunes_last = false;
     if (batch->release_omission.size > 0) {
         exchange_batch_add_unchecked(exchange, "release", batch->release_omission);
+    }
+    if (!may_read_all(exchange, builtin_kind(KIND_SECRET), batch->namespace)) {
+        exchange_batch_add_unchecked(exchange, BREAKAGE_UNREADABLE_REASON,
+            bytes_of_string("the release may delete a Secret that is in use: a check needs get "
+                            "and list on secrets/metadata"));
     }
     if (batch->release.tool == GITOPS_HELM) {
         check_record_size(exchange, read_helm(exchange));

@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/text_match.h"
+#include "history/breakage/breakage.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
@@ -122,15 +123,27 @@ bool exchange_batch_add_namespace(struct exchange *exchange, struct doc *request
 
 /* -- Permissions ------------------------------------------------------------------------------- */
 
+static struct rbac_action action_on(const char *verb, const struct rollback_scope *scope)
+{
+    return (struct rbac_action){.verb = bytes_of_string(verb),
+        .group = bytes_of_string(scope->kind->group),
+        .resource = bytes_of_string(scope->kind->plural),
+        .namespace = scope->kind->builtin == KIND_NAMESPACE ? scope->name : scope->namespace,
+        .name = scope->name};
+}
+
 bool exchange_batch_may(
     struct exchange *exchange, const char *verb, const struct rollback_scope *scope)
 {
-    return exchange_may(exchange,
-        &(struct rbac_action){.verb = bytes_of_string(verb),
-            .group = bytes_of_string(scope->kind->group),
-            .resource = bytes_of_string(scope->kind->plural),
-            .namespace = scope->kind->builtin == KIND_NAMESPACE ? scope->name : scope->namespace,
-            .name = scope->name});
+    struct rbac_action action = action_on(verb, scope);
+
+    if (exchange_may(exchange, &action)) {
+        return true;
+    }
+    action.subresource = bytes_of_string("metadata");
+    return exchange_batch_of(exchange)->is_check && scope->kind->builtin == KIND_SECRET &&
+           (strcmp(verb, "get") == 0 || strcmp(verb, "list") == 0) &&
+           exchange_may(exchange, &action);
 }
 
 /* Whether later documents could make the server call an address that the user has chosen. */
@@ -173,20 +186,30 @@ static struct bytes skip(
     return bytes_of(NULL, 0);
 }
 
+static void note_unreadable(
+    struct exchange *exchange, const struct rollback_scope *scope, const char *why)
+{
+    exchange_batch_add_unchecked(exchange, BREAKAGE_UNREADABLE_REASON,
+        text_format(exchange->past.back.rollback->writing.tree.arena,
+            "%s/%.*s%s%.*s is not checked, because %s", scope->kind->singular, TEXT_OF(scope->name),
+            scope->namespace.size > 0 ? " -n " : "", TEXT_OF(scope->namespace), why));
+}
+
 /* The result must not depend on the live object, not even on whether it exists. */
 static struct bytes adapt_unreadable(
     struct exchange *exchange, struct exchange_batch_document *document)
 {
     const struct exchange_batch *batch = exchange_batch_of(exchange);
 
+    note_unreadable(exchange, &document->scope, "you may not get it");
     if (batch->release.tool == GITOPS_NONE &&
         (!batch->is_check || document->is_pruned ||
             exchange_batch_may(exchange, "patch", &document->scope))) {
         return bytes_of(NULL, 0);
     }
-    return document->scope.kind->builtin == KIND_SECRET
-               ? skip(exchange, document, "you may not get it")
-               : bytes_of_string("cannot be checked, because you may not get it");
+    document->is_skipped = document->scope.kind->builtin == KIND_SECRET;
+    return bytes_of_string(
+        document->is_skipped ? "" : "cannot be checked, because you may not get it");
 }
 
 /* Helm checks the owner only of objects that its last manifest lacks (helm, performUpgrade() in
@@ -370,7 +393,10 @@ struct bytes exchange_batch_adapt(struct exchange *exchange,
     if (batch->is_check && could_reveal(exchange, kind)) {
         batch->stage.mode.is_permitted = false;
         if (!exchange_batch_may(exchange, "patch", &document->scope)) {
-            return skip(exchange, document, "it could read objects that you may not get");
+            note_unreadable(
+                exchange, &document->scope, "it could read objects that you may not get");
+            document->is_skipped = true;
+            return why;
         }
     }
     tree.err = doc_copy(document->object, tree.arena, manifest);
@@ -394,8 +420,11 @@ struct bytes exchange_batch_adapt(struct exchange *exchange,
         view_is_mirror(batch->stage.commands.view)) {
         why = check_node_ports(exchange, manifest, object);
     }
-    if (kind->builtin == KIND_SECRET && !document->is_skipped) {
-        exchange_batch_adapt_secret(exchange, document, &tree, manifest, live);
+    if (kind->builtin == KIND_SECRET && why.size == 0 && !document->is_skipped) {
+        const struct rbac_action get = action_on("get", &document->scope);
+
+        why = exchange_batch_adapt_secret(
+            exchange, document, &tree, manifest, live, !exchange_may(exchange, &get));
     }
     return tree.err != ERR_OK ? bytes_of_string(err_text(tree.err)) : why;
 }

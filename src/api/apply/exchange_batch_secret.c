@@ -16,6 +16,7 @@ struct comparison {
     const struct doc *live;
     const uint8_t *digest_key; /* NULL unless this is a mirror. */
     bool may_compare;          /* Comparing with a digest confirms a guess of the value. */
+    bool hides_values;         /* The user may read only the keys. */
     bool accepts_sops;
     struct doc data; /* The result. */
     bool has_digest, has_encrypted, is_malformed;
@@ -37,6 +38,9 @@ static struct doc choose_value(struct comparison *comparison, struct bytes name,
     if (comparison->accepts_sops && is_encrypted(plain)) {
         comparison->has_encrypted = true;
         return old != NULL ? *old : doc_text(BATCH_PLACEHOLDER);
+    }
+    if (comparison->hides_values && old != NULL) {
+        return *old;
     }
     if (tree->err == ERR_OK) {
         tree->err = base64_encode(plain, &encoded);
@@ -89,9 +93,35 @@ static void keep_emptied_annotations(struct doc *manifest, const struct doc *liv
     }
 }
 
-void exchange_batch_adapt_secret(struct exchange *exchange,
+/* Any annotation may hold values, so none that exists is changed or removed. */
+static void keep_annotations(struct tree *tree, struct doc *manifest, const struct doc *live)
+{
+    const struct doc *old = GET(live, Object.metadata.annotations);
+
+    for (uint32_t i = 0; i < tree_count(old); i++) {
+        struct doc *annotations =
+            tree_object_in(tree, tree_member(manifest, "metadata"), "annotations");
+
+        if (annotations != NULL) {
+            tree_set_bytes(tree, annotations, doc_key(&old->members[i]), old->members[i].value);
+        }
+    }
+}
+
+static const char *why_only_keys(const struct comparison *comparison)
+{
+    if (comparison->has_encrypted) {
+        return "SOPS has encrypted its values";
+    }
+    if (comparison->hides_values && comparison->live != NULL) {
+        return "you may not get its values";
+    }
+    return comparison->has_digest && !comparison->may_compare ? "you may not patch it" : NULL;
+}
+
+struct bytes exchange_batch_adapt_secret(struct exchange *exchange,
     const struct exchange_batch_document *document, struct tree *tree, struct doc *manifest,
-    const struct doc *live)
+    const struct doc *live, bool hides_values)
 {
     struct exchange_batch *batch = exchange_batch_of(exchange);
     const bool has_release = batch->release.tool != GITOPS_NONE;
@@ -99,6 +129,7 @@ void exchange_batch_adapt_secret(struct exchange *exchange,
         .live = live,
         .digest_key = exchange->shared->access.digest_key,
         .may_compare = exchange_batch_may(exchange, "patch", &document->scope),
+        .hides_values = hides_values,
         .accepts_sops = has_release,
         .data = doc_object()};
 
@@ -109,20 +140,25 @@ void exchange_batch_adapt_secret(struct exchange *exchange,
     }
     add_values(&comparison, GET(manifest, Secret.data), true);
     add_values(&comparison, GET(manifest, Secret.stringData), false);
-    if (comparison.is_malformed || comparison.data.count == 0 ||
-        !(has_release || comparison.has_digest)) {
-        return;
+    if (hides_values && comparison.is_malformed) {
+        return bytes_of_string("data must map keys to base64, and stringData to strings");
+    }
+    if (!hides_values && (comparison.is_malformed || comparison.data.count == 0 ||
+                             !(has_release || comparison.has_digest))) {
+        return bytes_of(NULL, 0);
     }
     (void)doc_object_remove(manifest, bytes_of_string("stringData"));
     SET_FIELD(tree, manifest, Secret.data, comparison.data);
     batch->stage.mode.keeps_managers = true;
-    if (comparison.has_digest) {
+    if (hides_values) {
+        keep_annotations(tree, manifest, live);
+    } else if (comparison.has_digest) {
         keep_emptied_annotations(manifest, live);
     }
-    if (comparison.has_encrypted || (comparison.has_digest && !comparison.may_compare)) {
+    if (why_only_keys(&comparison) != NULL) {
         exchange_batch_warn(exchange, document,
-            text_format(tree->arena, "only its keys are compared, because %s",
-                comparison.has_encrypted ? "SOPS has encrypted its values"
-                                         : "you may not patch it"));
+            text_format(
+                tree->arena, "only its keys are compared, because %s", why_only_keys(&comparison)));
     }
+    return bytes_of(NULL, 0);
 }

@@ -249,6 +249,7 @@ static void start_breakage(struct exchange *exchange)
         .decrypter = seal_keys_decrypter(exchange->shared->seal_keys.base),
         .is_dry_run = true,
         .may_read = exchange_rollback_may_read,
+        .may_read_keys = exchange_rollback_may_read_keys,
         .data = exchange};
     const enum err err = describe_change(exchange, &request);
 

@@ -11,6 +11,8 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "schema/history/history_field.h"
+#include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
 #define ACCOUNT_PREFIX "system:serviceaccount:"
@@ -42,16 +44,45 @@ bool exchange_rollback_may_get(
     return exchange_may(exchange, &action);
 }
 
-bool exchange_rollback_may_read(void *data, struct bytes encoded)
+/* With `is_metadata`, ask for secrets/metadata, which no other kind has. */
+static bool may_get_encoded(struct exchange *exchange, struct bytes encoded, bool is_metadata)
 {
-    struct exchange *exchange = data;
     const struct schema_kind *kind = NULL;
+    struct rbac_action action;
     struct object_key key;
 
     if (object_key_decode(encoded, &key) == ERR_OK) {
         kind = registry_kind_of(exchange->past.back.rollback->now, &key);
     }
-    return kind != NULL && exchange_rollback_may_get(exchange, kind, &key);
+    if (kind == NULL || (is_metadata && kind->builtin != KIND_SECRET)) {
+        return false;
+    }
+    action = action_on(exchange, kind, &key, exchange->past.back.then);
+    action.subresource = bytes_of_string(is_metadata ? "metadata" : "");
+    return exchange_may(exchange, &action);
+}
+
+static bool lacks_secret_values(const struct view *view)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
+    struct doc status;
+
+    return mirror_read(view, &scratch, &status) == ERR_OK &&
+           !GET_BOOL(&status, MirrorStatus.secrets);
+}
+
+bool exchange_rollback_may_read(void *data, struct bytes encoded)
+{
+    struct exchange *exchange = data;
+
+    return may_get_encoded(exchange, encoded, false) ||
+           (may_get_encoded(exchange, encoded, true) &&
+               lacks_secret_values(exchange->past.back.rollback->now));
+}
+
+bool exchange_rollback_may_read_keys(void *data, struct bytes encoded)
+{
+    return may_get_encoded(data, encoded, false) || may_get_encoded(data, encoded, true);
 }
 
 /* -- The scope --------------------------------------------------------------------------------- */

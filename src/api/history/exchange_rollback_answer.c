@@ -229,6 +229,24 @@ static void show_breakage(
     }
 }
 
+static void require_access(
+    const struct breakage_access *access, const struct rollback *plan, struct doc *response)
+{
+    struct bytes last = {0};
+
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct rollback_step *step = &plan->steps[i];
+        const struct bytes namespace =
+            step->kind->builtin == KIND_NAMESPACE ? step->key.name : step->key.namespace;
+
+        if ((i == 0 || !bytes_are_equal(namespace, last)) &&
+            !breakage_access_require(access, namespace, response)) {
+            return;
+        }
+        last = namespace;
+    }
+}
+
 /* Further namespaces count as the rest of the cluster. */
 static void show_unchecked(
     struct exchange *exchange, const struct rollback *plan, struct tree *tree, struct doc *response)
@@ -245,6 +263,7 @@ static void show_unchecked(
         }
     }
     breakage_access_describe(&access, &namespaces, response);
+    require_access(&access, plan, response);
     exchange_mirror_mark_stale(exchange, NULL, tree, response);
     for (uint32_t i = 0; i < plan->count; i++) {
         if (i == 0 ||

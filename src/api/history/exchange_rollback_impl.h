@@ -202,6 +202,8 @@ bool exchange_rollback_may_get(
     struct exchange *exchange, const struct schema_kind *kind, const struct object_key *key);
 /* The same as a callback, for the exchange and an encoded key. */
 bool exchange_rollback_may_read(void *data, struct bytes encoded);
+/* The same where a Secret's name and keys are enough, which secrets/metadata permits. */
+bool exchange_rollback_may_read_keys(void *data, struct bytes encoded);
 
 /* -- exchange_rollback_memory.c ---------------------------------------------------------------- */
 
