@@ -617,6 +617,7 @@ void exchange_shared_push(struct exchange_shared *shared, struct feed_batch *bat
         is_restore |= is_incarnation(&changes->items[i]);
     }
     watch_dispatch_wake(&shared->dispatch, feed_batch_is_reset(batch) ? NULL : changes);
+    past_access_note_batch(shared, batch);
     feed_window_push(&shared->window, batch, &is_reset);
     if (is_restore) {
         each_watch(shared, exchange_watch_check_restore);

@@ -401,7 +401,8 @@ static void on_newest_read(struct exchange *exchange)
     }
     if (!exchange->past.is_asked &&
         ((is_continued && wanted != CONTINUE_TOKEN_NEWEST) || list->is_exact)) {
-        bool is_allowed = past_access_allows(exchange, wanted, NULL);
+        bool is_allowed = past_access_allows(exchange, wanted, NULL) &&
+                          past_access_list_reaches(exchange, wanted);
         if (!is_allowed && !is_continued) {
             exchange_fail(exchange, failure_make(&exchange->arena, 410, "Expired",
                                         "The resourceVersion for the provided list is too old."));

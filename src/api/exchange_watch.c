@@ -429,6 +429,32 @@ static void collect_following(struct exchange *exchange, struct feed_cursor curs
     }
 }
 
+/* A watch may resume at any revision, unless it would then show a change from before the user had
+ * access. The selector does not count, because it could probe for old labels. */
+static bool is_too_old(struct exchange *exchange, const struct change *change)
+{
+    return !past_access_list_reaches(exchange, change->revision - 1);
+}
+
+/* Check the changes in the watch cache before the watch continues with them. */
+static bool has_too_old_change(struct exchange *exchange)
+{
+    const struct feed_window *window = &exchange->shared->window;
+    struct feed_cursor cursor = exchange->watch.cursor;
+    const struct change *change;
+
+    if (past_access_list_reaches(exchange, exchange->watch.revision)) {
+        return false;
+    }
+    while (feed_window_next(window, &cursor, &change) == ERR_OK && change != NULL &&
+           change->revision <= feed_window_recent(window)) {
+        if (is_about(exchange, change)) {
+            return is_too_old(exchange, change);
+        }
+    }
+    return false;
+}
+
 /* Go on with changes that only the log has. */
 static enum err add_caught_up(struct exchange *exchange, struct buffer *out)
 {
@@ -439,7 +465,13 @@ static enum err add_caught_up(struct exchange *exchange, struct buffer *out)
     while (err == ERR_OK && watch->catchup.phase == CATCHUP_TOLD && has_room(exchange, out)) {
         watch->work += EXCHANGE_OBJECT;
         change = exchange_watch_catchup_next(exchange);
+        if (watch->catchup.phase == CATCHUP_OVER && has_too_old_change(exchange)) {
+            return ERR_GONE;
+        }
         if (change != NULL && is_about(exchange, change)) {
+            if (is_too_old(exchange, change)) {
+                return ERR_GONE;
+            }
             err = add_change(exchange, change, out);
         }
         if (err == ERR_PENDING) {
@@ -732,6 +764,10 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
         }
     } else if (!exchange->past.is_asked) {
         feed_window_seek(window, revision, &watch->cursor);
+        if (!tells_state && has_too_old_change(exchange)) {
+            end_as_too_old(exchange, revision);
+            return;
+        }
     }
     subscribe(exchange);
     exchange_watch_advance(exchange);

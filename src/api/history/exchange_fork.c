@@ -7,6 +7,8 @@
 
 #include "api/audit/exchange_audit.h"
 #include "api/errors/exchange_errors.h"
+#include "api/exchange_access.h"
+#include "api/history/past_access.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/try.h"
@@ -60,8 +62,14 @@ static enum err write_snapshot(struct exchange *exchange, struct buffer *out)
 
 static void answer_fork(struct exchange *exchange)
 {
-    enum err err = write_head(exchange, exchange->forking, &exchange->reply.body);
+    const struct rbac_action action = exchange_action(exchange);
+    enum err err;
 
+    if (!past_access_reaches(exchange, &action, exchange_past_result(exchange)->revision)) {
+        past_access_refuse(exchange);
+        return;
+    }
+    err = write_head(exchange, exchange->forking, &exchange->reply.body);
     exchange->flow = (struct exchange_flow){0};
     if (err == ERR_OK) {
         exchange->image = image_writer_create(exchange->view);

@@ -319,6 +319,11 @@ bool exchange_rollback_authorize_steps(struct exchange *exchange)
                 "single objects instead",
                 TEXT_OF(exchange->actor.user));
         }
+        if (!past_access_reaches(
+                exchange, &action, view_stat(exchange->past.back.then)->revision)) {
+            past_access_refuse(exchange);
+            return false;
+        }
     }
     for (uint32_t i = 0; i < plan->count; i++) {
         struct rbac_action action;

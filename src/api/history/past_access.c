@@ -2,11 +2,16 @@
 #include "api/history/past_access.h"
 
 #include "api/exchange_access.h"
+#include "api/list/exchange_candidates.h"
+#include "api/node_rights.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "security/rbac_source.h"
 #include "state/view_resource.h"
 
 #define SERVICE_ACCOUNT_PREFIX "system:serviceaccount:"
+
+enum { RECENT_MS = FEED_RECENT_STEPS * FEED_RECENT_STEP_MS };
 
 static bool may_everywhere(
     struct exchange *exchange, const struct schema_kind *kind, const char *verb)
@@ -41,33 +46,155 @@ static uint64_t tenant_floor(const struct view *now, struct bytes name)
     return current != NULL ? object_created_revision(current) : view_stat(now)->revision;
 }
 
-static bool has_history_permission(struct exchange *exchange)
-{
-    const struct rbac_action action = {
-        .verb = bytes_of_string("get"), .path = bytes_of_string("/at/-5m")};
-
-    /* Requests for /at and /record were already authorized for their own path. */
-    return exchange->past.is_asked || exchange->route.place == ROUTE_RECORD ||
-           exchange_may(exchange, &action);
-}
-
 uint64_t past_access_min_revision(struct exchange *exchange, const struct schema_kind *kind,
     const char *verb, struct bytes namespace, const struct view *then)
 {
-    const struct feed_window *window = &exchange->shared->window;
-    uint64_t floor = 0;
-
     if (namespace.size > 0 &&
         (then == NULL || past_access_is_former_namespace(exchange, then, namespace)) &&
         !may_everywhere(exchange, kind, verb)) {
-        floor = tenant_floor(window->view, namespace);
+        return tenant_floor(exchange->shared->window.view, namespace);
     }
-    if (kind->builtin == KIND_SECRET && floor < feed_window_recent(window) &&
-        !has_history_permission(exchange)) {
-        floor = feed_window_recent(window);
-    }
-    return floor;
+    return 0;
 }
+
+/* -- The time before the user had access ------------------------------------------------------- */
+
+/* Asks whether a permission has been held without interruption since `revision`. */
+struct tenure {
+    const struct view *now;
+    uint64_t revision;
+    bool is_proven;
+};
+
+static bool is_unchanged(
+    const struct tenure *tenure, const char *resource, struct bytes namespace, struct bytes name)
+{
+    const struct object *object =
+        view_get_named(tenure->now, "rbac.authorization.k8s.io", resource, namespace, name);
+
+    return object != NULL && object_revision(object) <= tenure->revision;
+}
+
+static bool has_existed(
+    const struct tenure *tenure, const char *resource, struct bytes namespace, struct bytes name)
+{
+    const struct object *object = view_get_named(tenure->now, "", resource, namespace, name);
+
+    return object != NULL && object_created_revision(object) <= tenure->revision;
+}
+
+static void on_source_found(void *data, const struct rbac_source *source)
+{
+    struct tenure *tenure = data;
+
+    tenure->is_proven |=
+        is_unchanged(tenure,
+            source->binding_namespace.size > 0 ? "rolebindings" : "clusterrolebindings",
+            source->binding_namespace, source->binding) &&
+        is_unchanged(tenure, source->role_namespace.size > 0 ? "roles" : "clusterroles",
+            source->role_namespace, source->role);
+}
+
+/* Nothing records when a user joined a group, so groups count only for service accounts, whose
+ * groups follow from their names. */
+static bool has_held(struct exchange *exchange, const struct rbac_action *action, uint64_t revision)
+{
+    struct tenure tenure = {.now = exchange->shared->window.view, .revision = revision};
+    const struct rbac *rbac = exchange_rbac(exchange);
+    const size_t prefix = strlen(SERVICE_ACCOUNT_PREFIX);
+    struct rbac_user user = exchange_rbac_user(exchange);
+
+    if (text_begins(user.name, SERVICE_ACCOUNT_PREFIX)) {
+        struct bytes name = bytes_of(user.name.base + prefix, user.name.size - prefix), namespace;
+
+        if (!text_next(&name, ':', &namespace) ||
+            !has_existed(&tenure, "serviceaccounts", namespace, name)) {
+            return false;
+        }
+    } else {
+        user.groups_count = 0;
+    }
+    if (rbac != NULL) {
+        rbac_source_find(rbac, &user, action, &tenure, on_source_found);
+    }
+    return tenure.is_proven;
+}
+
+/* A node's access to ConfigMaps and to other nodes' pods comes and goes. It has the rest from its
+ * registration on. */
+static bool has_held_as_node(struct exchange *exchange, uint64_t revision)
+{
+    const struct tenure tenure = {.now = exchange->shared->window.view, .revision = revision};
+    const struct rbac_user user = exchange_rbac_user(exchange);
+    const struct bytes node = node_rights_name(&user);
+    const struct bytes *selected = exchange_candidates_node(exchange);
+    const unsigned kind = exchange->route.kind->builtin;
+
+    return node.size > 0 && kind != KIND_CONFIG_MAP &&
+           (kind != KIND_POD || (selected != NULL && bytes_are_equal(*selected, node))) &&
+           has_existed(&tenure, "nodes", VIEW_NO_NAMESPACE, node) &&
+           exchange_is_node_authorized(exchange, tenure.now);
+}
+
+static struct rbac_action history_action(void)
+{
+    return (struct rbac_action){.verb = bytes_of_string("get"), .path = bytes_of_string("/at/-5m")};
+}
+
+static bool is_recent_or_permitted(struct exchange *exchange, uint64_t revision)
+{
+    const struct rbac_action history = history_action();
+
+    return revision >= feed_window_recent(&exchange->shared->window) ||
+           exchange_may(exchange, &history);
+}
+
+bool past_access_reaches(
+    struct exchange *exchange, const struct rbac_action *action, uint64_t revision)
+{
+    return is_recent_or_permitted(exchange, revision) || has_held(exchange, action, revision);
+}
+
+void past_access_refuse(struct exchange *exchange)
+{
+    const struct rbac_action history = history_action();
+
+    exchange_forbid_because(exchange, &history,
+        bytes_of_string("that point may be before you had access, so you need the ClusterRole "
+                        "reckon:past"));
+}
+
+bool past_access_list_reaches(struct exchange *exchange, uint64_t revision)
+{
+    const struct rbac_action action = exchange_action(exchange);
+
+    /* A stolen credential must not open the values that Secrets had before their rotation. */
+    if (exchange->route.kind->builtin == KIND_SECRET) {
+        return is_recent_or_permitted(exchange, revision);
+    }
+    return past_access_reaches(exchange, &action, revision) || has_held_as_node(exchange, revision);
+}
+
+void past_access_note_batch(struct exchange_shared *shared, const struct feed_batch *batch)
+{
+    const struct change_list *changes = feed_batch_changes(batch);
+    const uint64_t now_ms = env_wall_ms(shared->env);
+    uint64_t old = feed_batch_is_reset(batch) ? view_stat(feed_batch_view(batch))->revision : 0;
+
+    for (uint32_t i = 0; i < changes->count; i++) {
+        const struct change *change = &changes->items[i];
+
+        if (change->time_ms != 0 && change->time_ms + RECENT_MS < now_ms &&
+            change->revision > old) {
+            old = change->revision;
+        }
+    }
+    for (unsigned i = 0; old > 0 && i < FEED_RECENT_STEPS; i++) {
+        shared->window.recent[i] = shared->window.recent[i] < old ? old : shared->window.recent[i];
+    }
+}
+
+/* -- Requests ---------------------------------------------------------------------------------- */
 
 struct bytes past_access_namespace(const struct exchange *exchange)
 {

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Authorization of reads of past states. Every route that returns anything older than the current
- * state asks past_access_min_revision(): /at, exact and continued lists, watches from a revision,
- * and the history queries. tests/history/tenants_test.py tries all routes.
+ * Authorization of reads of past states. tests/history/tenants_test.py tries all routes.
  *
  * The user's current permissions apply, with two restrictions:
  * - A namespace name can pass to another tenant. Permissions in a namespace reach back only to its
- *   creation; older states require the permission in all namespaces.
- * - Lists and watches need no history permission, so for Secrets they reach back only five minutes,
- *   as on Kubernetes, unless the user may also read /at (the role reckon:past).
+ *   creation; older states require the permission in all namespaces. /at, exact and continued
+ *   lists, watches from a revision and the history queries ask past_access_min_revision().
+ * - Lists, watches, rollbacks and forks do not need the role reckon:past. Without it they reach
+ *   back five minutes, as on Kubernetes, or as far as the user is known to have had the permission.
  *
  * Thread   the API I/O thread.
  */
@@ -17,12 +16,30 @@
 
 #include "api/exchange_impl.h"
 
+struct rbac_action;
+
 /* The oldest revision at which the user may read objects of `kind` in `namespace` (empty for all)
  * with `verb`. The caller has checked that the user may do so now. `then` is the state to be read,
  * or NULL for a range of revisions. It is used to recognize a namespace that was deleted and
  * restored with the same uid. */
 uint64_t past_access_min_revision(struct exchange *exchange, const struct schema_kind *kind,
     const char *verb, struct bytes namespace, const struct view *then);
+
+/* Whether the state at `revision` passes the second restriction, for a user who may do `action`
+ * now. */
+bool past_access_reaches(
+    struct exchange *exchange, const struct rbac_action *action, uint64_t revision);
+
+/* Answer 403, after that has returned false. */
+void past_access_refuse(struct exchange *exchange);
+
+/* Like past_access_reaches(), for the request's own list or watch. For Secrets, only the five
+ * minutes count. */
+bool past_access_list_reaches(struct exchange *exchange, uint64_t revision);
+
+/* Call for each batch of the feed. What a server applies late, because it was down or has just
+ * joined, must not count as recent. */
+void past_access_note_batch(struct exchange_shared *shared, const struct feed_batch *batch);
 
 /* Whether the namespace `name` of the state `then` has been deleted since, so that only permissions
  * in all namespaces count for its objects. Rollback asks this for each step of a plan. */
@@ -33,7 +50,7 @@ bool past_access_is_former_namespace(
  * name. */
 struct bytes past_access_namespace(const struct exchange *exchange);
 
-/* Whether the request's own route may be read as of `revision`. */
+/* Whether the request's own route passes the first restriction as of `revision`. */
 bool past_access_allows(struct exchange *exchange, uint64_t revision, const struct view *then);
 
 /* Whether the request is not limited to a namespace, or the user may read its resource in all
