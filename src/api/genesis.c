@@ -23,16 +23,24 @@
 #include "writer/admission/trash_retention.h"
 #include "writer/writing.h"
 
-enum { WORK_MAX = 32 << 20, BODY_MAX = 64 << 10, OPERATIONS_MAX = 256 };
+enum { WORK_MAX = 32 << 20, BODY_MAX = 64 << 10, OPERATIONS_MAX = 256, REFUSALS_MAX = 8 };
 
 static const char *const names[] = {"default", "kube-node-lease", "kube-public", "kube-system"};
 
 enum { NAMES_COUNT = sizeof names / sizeof names[0] };
 
+/* The writes that admission or validation has refused, by their order in a pass. */
+struct refusals {
+    unsigned places[REFUSALS_MAX];
+    unsigned count;
+};
+
 /* What is to be proposed, as far as it is made. */
 struct genesis {
     const struct view *view;
     struct writing writing;
+    struct refusals *refusals;
+    unsigned writes; /* Attempted or left out in this pass. */
 };
 
 static void fill_chance(void *data, void *base, size_t size)
@@ -52,6 +60,28 @@ static struct field_manager *author_of(struct genesis *genesis, const struct sch
     return field_manager;
 }
 
+/* Count a write. False if an earlier pass has found that it is refused. */
+static bool begin_write(struct genesis *genesis)
+{
+    genesis->writes++;
+    for (unsigned i = 0; i < genesis->refusals->count; i++) {
+        if (genesis->refusals->places[i] == genesis->writes) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum err end_write(struct genesis *genesis, enum err result)
+{
+    struct refusals *refusals = genesis->refusals;
+
+    if ((result == ERR_FORBIDDEN || result == ERR_INVALID) && refusals->count < REFUSALS_MAX) {
+        refusals->places[refusals->count++] = genesis->writes;
+    }
+    return result;
+}
+
 static enum err create(
     struct genesis *genesis, const struct schema_kind *kind, const struct doc *doc)
 {
@@ -60,7 +90,10 @@ static enum err create(
         schema_decode(kind->object, doc, genesis->writing.source.arena, &object, NULL, NULL);
 
     (void)author_of(genesis, kind);
-    return err == ERR_OK ? writing_create(&genesis->writing, kind, &object) : err;
+    if (err != ERR_OK || !begin_write(genesis)) {
+        return err;
+    }
+    return end_write(genesis, writing_create(&genesis->writing, kind, &object));
 }
 
 /* Put `doc` as `key`, where nothing is: an object of no kind that clients know. */
@@ -171,6 +204,13 @@ static enum err add_rights(struct genesis *genesis, unsigned number)
     if (err != ERR_OK) {
         return err;
     }
+    if (genesis_rights_has_other_role(&wanted, &there)) { /* The next command creates it. */
+        return writing_add(&genesis->writing, &(struct operation){.kind = OPERATION_DELETE,
+                                                  .key = key,
+                                                  .uid = object_uid(object),
+                                                  .is_expecting = true,
+                                                  .expected_revision = object_revision(object)});
+    }
     is_reduced = !has_older_server(genesis) && genesis_rights_withdraw(tree, number, &mended);
     if (!genesis_rights_mend(tree, &wanted, &mended) && !is_reduced) {
         return tree->err;
@@ -178,7 +218,10 @@ static enum err add_rights(struct genesis *genesis, unsigned number)
     change =
         (struct writing_change){.kind = kind, .before = object, .old = &there, .is_whole = true};
     (void)author_of(genesis, kind);
-    return tree->err == ERR_OK ? writing_change(&genesis->writing, &change, &mended) : tree->err;
+    if (tree->err != ERR_OK || !begin_write(genesis)) {
+        return tree->err;
+    }
+    return end_write(genesis, writing_change(&genesis->writing, &change, &mended));
 }
 
 /* What a server has that was removed is revoked; those that went before there were revocations have
@@ -335,8 +378,8 @@ static enum err fill(struct genesis *genesis, const struct genesis_options *opti
     return err == ERR_OK ? add_storage_class(genesis) : err;
 }
 
-enum err genesis_command(struct env *env, const struct view *view,
-    const struct genesis_options *options, struct buffer *out_body)
+static enum err run_pass(struct env *env, const struct view *view,
+    const struct genesis_options *options, struct refusals *refusals, struct buffer *out_body)
 {
     AUTO(arena_deinit) struct arena arena = {0};
     struct writing_source source = {.view = view,
@@ -344,7 +387,7 @@ enum err genesis_command(struct env *env, const struct view *view,
         .on_chance_wanted = fill_chance,
         .data = env,
         .arena = &arena};
-    struct genesis genesis = {.view = view};
+    struct genesis genesis = {.view = view, .refusals = refusals};
     enum err err;
 
     arena_init(&arena, WORK_MAX);
@@ -353,12 +396,37 @@ enum err genesis_command(struct env *env, const struct view *view,
     return err == ERR_OK ? writing_encode(&genesis.writing, out_body) : err;
 }
 
+enum err genesis_command(struct env *env, const struct view *view,
+    const struct genesis_options *options, struct buffer *out_body)
+{
+    const size_t size = out_body->size;
+    struct refusals refusals = {0};
+    unsigned known;
+    enum err err;
+
+    /* A refused write spoils the whole command, so the next pass leaves it out. */
+    do {
+        known = refusals.count;
+        err = run_pass(env, view, options, &refusals, out_body);
+    } while (refusals.count > known);
+    return err == ERR_OK && known > 0 && out_body->size == size ? ERR_FORBIDDEN : err;
+}
+
 bool genesis_is_needed(const struct object_key *key, unsigned disabled_components)
 {
-    if (text_is(key->resource, "clusterroles")) {
-        return text_is(key->name, "system:aggregated-metrics-reader");
+    if (text_is(key->group, "networking.k8s.io")) {
+        return text_is(key->resource, "servicecidrs") && text_is(key->name, "kubernetes");
     }
-    return key->group.size == 0 && text_is(key->resource, "services") &&
-           text_is(key->namespace, "kube-system") && text_is(key->name, "kube-dns") &&
-           (disabled_components & CLUSTER_COMPONENT_DNS) == 0;
+    if (key->group.size > 0) {
+        return genesis_rights_has(key);
+    }
+    for (unsigned i = 0; i < NAMES_COUNT && text_is(key->resource, "namespaces"); i++) {
+        if (text_is(key->name, names[i])) {
+            return true;
+        }
+    }
+    return text_is(key->resource, "services") &&
+           ((text_is(key->namespace, "default") && text_is(key->name, "kubernetes")) ||
+               (text_is(key->namespace, "kube-system") && text_is(key->name, "kube-dns") &&
+                   (disabled_components & CLUSTER_COMPONENT_DNS) == 0));
 }

@@ -23,12 +23,14 @@ struct genesis_options {
 };
 
 /* Append the body of a command, salt and operations, that makes what is missing in `view`, and
- * reconciles roles and bindings; nothing where nothing is missing. Each operation expects
- * what it found. ERR_INVALID where the range is none, ERR_NO_MEMORY, ERR_TOO_BIG. */
+ * reconciles roles and bindings; nothing where nothing is missing. Each operation expects what it
+ * found. Call it again after the command: an object that is refused, for example by a quota, is
+ * left out, and gives ERR_FORBIDDEN once nothing else is to be done. ERR_INVALID where the range is
+ * none, ERR_NO_MEMORY, ERR_TOO_BIG. */
 MUST_USE enum err genesis_command(struct env *env, const struct view *view,
     const struct genesis_options *options, struct buffer *out_body);
 
-/* Whether a built-in component needs this object, which uninstalling an add-on can delete. */
+/* Whether this is a default object that is to be created again as soon as it is deleted. */
 bool genesis_is_needed(const struct object_key *key, unsigned disabled_components);
 
 #endif

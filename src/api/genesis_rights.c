@@ -51,6 +51,26 @@ unsigned genesis_rights_count(void)
     return count;
 }
 
+static const char *plural_of(const struct line *line)
+{
+    if (line->kind == LINE_ROLE) {
+        return line->is_namespaced ? "roles" : "clusterroles";
+    }
+    return line->is_namespaced ? "rolebindings" : "clusterrolebindings";
+}
+
+bool genesis_rights_has(const struct object_key *key)
+{
+    for (unsigned i = 0; i < LINES_COUNT && text_is(key->group, GROUP); i++) {
+        if (is_object(&lines[i]) && text_is(key->name, lines[i].first) &&
+            text_is(key->resource, plural_of(&lines[i])) &&
+            text_is(key->namespace, lines[i].is_namespaced ? "kube-system" : "")) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* -- Documents --------------------------------------------------------------------------------- */
 
 /* "a,b" as a list; "" as a list with an empty text. */
@@ -208,33 +228,29 @@ const char *genesis_rights_make(struct tree *tree, unsigned number, struct doc *
 {
     const unsigned at = find_line(number);
 
-    if (lines[at].kind == LINE_ROLE) {
-        *out_doc = make_role(tree, at);
-        return lines[at].is_namespaced ? "roles" : "clusterroles";
-    }
-    *out_doc = make_binding(tree, &lines[at]);
-    return lines[at].is_namespaced ? "rolebindings" : "clusterrolebindings";
+    *out_doc = lines[at].kind == LINE_ROLE ? make_role(tree, at) : make_binding(tree, &lines[at]);
+    return plural_of(&lines[at]);
 }
 
 /* -- Mending ----------------------------------------------------------------------------------- */
 
 /* Add what `wanted` has in a list and `there` has not. */
-static bool mend_subjects(struct tree *tree, const struct doc *wanted, struct doc *there)
+static bool mend_list(
+    struct tree *tree, const struct doc *wanted, struct doc *there, const char *name)
 {
-    const struct doc *old = tree_at(there, "subjects");
-    struct doc subjects = old == NULL ? doc_array() : tree_shallow(tree, old);
-    const struct doc *all = doc_get(wanted, bytes_of_string("subjects"));
-    uint32_t count = subjects.count;
+    const struct doc *old = tree_at(there, name);
+    struct doc list = tree_count(old) == 0 ? doc_array() : tree_shallow(tree, old);
+    const struct doc *all = tree_at(wanted, name);
 
     for (uint32_t i = 0; i < tree_count(all); i++) {
-        if (!tree_has(&subjects, &all->elements[i])) {
-            tree_append(tree, &subjects, all->elements[i]);
+        if (!tree_has(&list, &all->elements[i])) {
+            tree_append(tree, &list, all->elements[i]);
         }
     }
-    if (subjects.count == count) {
+    if (list.count == tree_count(old)) {
         return false;
     }
-    tree_set(tree, there, "subjects", subjects);
+    tree_set(tree, there, name, list);
     return true;
 }
 
@@ -265,18 +281,71 @@ static bool mend_rules(struct tree *tree, const struct doc *wanted, struct doc *
     return true;
 }
 
-static bool is_protected(const struct doc *there)
+/* Add the labels or annotations that `there` lacks. Its own values stay. */
+static bool mend_metadata(
+    struct tree *tree, const struct doc *wanted, struct doc *there, const char *name)
 {
-    return !text_is(tree_text(tree_at(there, "metadata.annotations"), AUTOUPDATE), "true");
+    const struct doc *all = tree_at(GET(wanted, Object.metadata), name);
+    struct doc metadata = tree_shallow(tree, GET(there, Object.metadata));
+    const struct doc *old = tree_at(&metadata, name);
+    struct doc merged = tree_count(old) > 0 ? tree_shallow(tree, old) : doc_object();
+
+    for (uint32_t i = 0; i < tree_count(all); i++) {
+        if (doc_get(&merged, doc_key(&all->members[i])) == NULL) {
+            tree_set_bytes(tree, &merged, doc_key(&all->members[i]), all->members[i].value);
+        }
+    }
+    if (merged.count == tree_count(old)) {
+        return false;
+    }
+    tree_set(tree, &metadata, name, merged);
+    SET_FIELD(tree, there, Object.metadata, metadata);
+    return true;
 }
 
+static bool mend_aggregation(struct tree *tree, const struct doc *wanted, struct doc *there)
+{
+    struct doc rule = doc_object();
+
+    if (!HAS(wanted, ClusterRole.aggregationRule)) {
+        return doc_object_remove(there, bytes_of_string("aggregationRule"));
+    }
+    if (HAS(there, ClusterRole.aggregationRule)) {
+        rule = tree_shallow(tree, GET(there, ClusterRole.aggregationRule));
+    }
+    if (!mend_list(tree, GET(wanted, ClusterRole.aggregationRule), &rule, "clusterRoleSelectors")) {
+        return false;
+    }
+    SET_FIELD(tree, there, ClusterRole.aggregationRule, rule);
+    return true;
+}
+
+static bool is_protected(const struct doc *there)
+{
+    return text_is(tree_text(tree_at(there, "metadata.annotations"), AUTOUPDATE), "false");
+}
+
+bool genesis_rights_has_other_role(const struct doc *wanted, const struct doc *there)
+{
+    return HAS(wanted, RoleBinding.roleRef) && !is_protected(there) &&
+           !doc_is_equal(GET(wanted, RoleBinding.roleRef), GET(there, RoleBinding.roleRef));
+}
+
+/* These are the rules that kube-apiserver 1.34 was seen to apply when it starts. */
 bool genesis_rights_mend(struct tree *tree, const struct doc *wanted, struct doc *there)
 {
+    bool is_changed;
+
     if (is_protected(there)) {
         return false;
     }
-    return doc_get(wanted, bytes_of_string("roleRef")) != NULL ? mend_subjects(tree, wanted, there)
-                                                               : mend_rules(tree, wanted, there);
+    is_changed = mend_metadata(tree, wanted, there, "labels");
+    is_changed |= mend_metadata(tree, wanted, there, "annotations");
+    if (HAS(wanted, RoleBinding.roleRef)) {
+        return mend_list(tree, wanted, there, "subjects") || is_changed;
+    }
+    is_changed |= mend_aggregation(tree, wanted, there);
+    return mend_rules(tree, wanted, there) || is_changed;
 }
 
 bool genesis_rights_withdraw(struct tree *tree, unsigned number, struct doc *there)

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Maintains the ConfigMap kube-system/extension-apiserver-authentication and the Role that grants
- * access to it, and recreates them if they are deleted. Extension API servers read the client CA
- * and the front-proxy settings from that ConfigMap.
+ * Maintains the ConfigMap kube-system/extension-apiserver-authentication, and recreates it if it is
+ * deleted. Extension API servers read the client CA and the front-proxy settings from it.
  */
 #include "base/text.h"
 #include "base/try.h"
@@ -16,7 +15,6 @@
 
 #define NAMESPACE "kube-system"
 #define TRUST "extension-apiserver-authentication"
-#define READER TRUST "-reader"
 
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
@@ -24,9 +22,8 @@ static void on_change(const struct change *change, const struct schema_kind *kin
     const struct object *object = change->after != NULL ? change->after : change->before;
     const struct object_key home = object_key_of("", "namespaces", "", NAMESPACE);
     struct object_key key = lookup_key(object);
-    bool is_ours = text_is(key.namespace, NAMESPACE) &&
-                   ((kind->builtin == KIND_CONFIG_MAP && text_is(key.name, TRUST)) ||
-                       (kind->builtin == KIND_ROLE && text_is(key.name, READER)));
+    bool is_ours = text_is(key.namespace, NAMESPACE) && kind->builtin == KIND_CONFIG_MAP &&
+                   text_is(key.name, TRUST);
 
     (void)view;
     if (is_ours || kind->builtin == KIND_AUTHORITY ||
@@ -86,28 +83,6 @@ static enum err write_trust(
     return reaction_write(reaction, tree, KIND_CONFIG_MAP, doc, object == NULL);
 }
 
-static enum err write_reader(
-    const struct reactor_input *input, struct tree *tree, struct reaction *reaction)
-{
-    static const char *const lists[][5] = {{"apiGroups", "", NULL},
-        {"resources", "configmaps", NULL}, {"resourceNames", TRUST, NULL},
-        {"verbs", "get", "list", "watch", NULL}};
-    const struct object_key key =
-        object_key_of("rbac.authorization.k8s.io", "roles", NAMESPACE, READER);
-    struct doc role, rule = doc_object(), rules = doc_array();
-
-    if (view_get(input->view, &key) != NULL) {
-        return ERR_OK;
-    }
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        tree_set(tree, &rule, lists[i][0], tree_strings(tree, &lists[i][1]));
-    }
-    tree_append(tree, &rules, rule);
-    role = make_object(tree, READER);
-    SET_FIELD(tree, &role, Role.rules, rules);
-    return reaction_create(reaction, tree, KIND_ROLE, role);
-}
-
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
 {
     const struct object *home;
@@ -119,12 +94,11 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
     if (home == NULL || input->measured.size == 0 || HAS(&doc, Object.metadata.deletionTimestamp)) {
         return ERR_OK;
     }
-    TRY(write_trust(input, &tree, out_reaction));
-    return write_reader(input, &tree, out_reaction);
+    return write_trust(input, &tree, out_reaction);
 }
 
 const struct reactor extension_trust_reactor = {.name = "extension-trust-publisher",
-    .version = 1,
+    .version = 2,
     .user = REACTOR_API_SERVER_USER,
     .is_api_server = true,
     .on_change = on_change,

@@ -35,6 +35,8 @@ static void on_proposed(struct proposal *proposal, enum err result, bool is_comm
     defaults->is_busy = false;
     if (!is_committed || result != ERR_OK) {
         retry(defaults, result);
+    } else if (defaults->recreation != NULL) {
+        env_timer_start(defaults->recreation, RECREATION_MS, 0); /* Something may be left. */
     }
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Creates the missing objects of api/genesis.h: when a server becomes the leader, and when one that
- * a built-in component needs was deleted.
+ * Creates and repairs the objects of api/genesis.h: when a server becomes the leader, when one of
+ * them was deleted, and when a server was upgraded.
  *
  * Owner    embedded in the API host, which outlives the replica.
  * Thread   loop thread.

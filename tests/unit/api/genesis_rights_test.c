@@ -58,7 +58,8 @@ static void what_was_taken_out_comes_back(void **cmocka_state)
     tree_set(&tree, &there, "rules", doc_array());
     assert_true(genesis_rights_mend(&tree, &wanted, &there));
     assert_int_equal(doc_lookup(&there, "rules")->count, 2);
-    (void)doc_object_remove(tree_member(&there, "metadata"), bytes_of_string("annotations"));
+    tree_set(&tree, tree_member(tree_member(&there, "metadata"), "annotations"),
+        "rbac.authorization.kubernetes.io/autoupdate", doc_text("false"));
     tree_set(&tree, &there, "rules", doc_array());
     assert_false(genesis_rights_mend(&tree, &wanted, &there));
     arena_deinit(&arena);

@@ -196,3 +196,125 @@ TEST_WITH(a_protected_role_keeps_its_old_rules, setup, teardown)
     store_old_metrics_role("false");
     assert_false(reconcile());
 }
+
+/* -- Reconciliation. The expectations are what kube-apiserver 1.34.3 did at a restart -----------
+ */
+
+static void expect_field(const char *path, const char *field, const char *yaml)
+{
+    ask("GET", path, "");
+    assert_non_null(tree_at(&answer.doc, field));
+    yaml_doc_assert(tree_at(&answer.doc, field), yaml);
+}
+
+TEST_WITH(a_role_gets_back_what_it_lacks_and_keeps_its_own, setup, teardown)
+{
+    ask("PUT", ROLES "system:kube-dns",
+        "{metadata: {name: 'system:kube-dns', labels: {mine: '1'}}, "
+        "rules: [{verbs: [get], apiGroups: [''], resources: [pods]}]}");
+    ask("PUT", ROLES "system:aggregate-to-view",
+        "{metadata: {name: 'system:aggregate-to-view', annotations: {" AUTOUPDATE ": 'no'}, "
+        "labels: {rbac.authorization.k8s.io/aggregate-to-view: 'false'}}}");
+    assert_true(reconcile());
+    expect_field(ROLES "system:kube-dns", "metadata.labels",
+        "{kubernetes.io/bootstrapping: rbac-defaults, mine: '1'}");
+    expect_field(ROLES "system:kube-dns", "metadata.annotations", "{" AUTOUPDATE ": 'true'}");
+    expect_field(ROLES "system:kube-dns", "rules.0.resources", "[pods]");
+    expect_field(ROLES "system:kube-dns", "rules.4.resources", "[services]");
+    expect_field(ROLES "system:aggregate-to-view", "metadata.labels",
+        "{kubernetes.io/bootstrapping: rbac-defaults, "
+        "rbac.authorization.k8s.io/aggregate-to-view: 'false'}");
+    expect_field(ROLES "system:aggregate-to-view", "rules.0.resources", "[configmaps]");
+    assert_false(reconcile());
+}
+
+TEST_WITH(only_the_default_aggregation_rules_stay, setup, teardown)
+{
+    static const char *const names[] = {"view", "system:auth-delegator"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        ask("PUT", PRINTED(ROLES "%s", names[i]),
+            PRINTED("{metadata: {name: '%s'}, aggregationRule: {clusterRoleSelectors: "
+                    "[{matchLabels: {a: b}}]}}",
+                names[i]));
+    }
+    assert_true(reconcile());
+    expect_field(ROLES "view", "aggregationRule.clusterRoleSelectors",
+        "[{matchLabels: {a: b}}, "
+        "{matchLabels: {rbac.authorization.k8s.io/aggregate-to-view: 'true'}}]");
+    expect_field(ROLES "system:auth-delegator", "rules.0.resources", "[tokenreviews]");
+    assert_null(tree_at(&answer.doc, "aggregationRule"));
+    assert_false(reconcile());
+}
+
+static void replace_binding(const char *name, const char *annotations, const char *role)
+{
+    ask("DELETE", PRINTED(BINDINGS "%s", name), "");
+    ask("POST", RBAC "clusterrolebindings",
+        PRINTED("{metadata: {name: '%s', annotations: {%s}}, roleRef: {kind: ClusterRole, name: "
+                "'%s'}, subjects: [{kind: User, name: x}]}",
+            name, annotations, role));
+}
+
+TEST_WITH(a_binding_of_another_role_is_replaced_unless_it_is_protected, setup, teardown)
+{
+    replace_binding("system:kube-dns", "", "view");
+    replace_binding("system:monitoring", AUTOUPDATE ": 'false'", "view");
+    replace_binding("system:node-proxier", "", "system:node-proxier");
+    assert_true(reconcile());
+    assert_true(reconcile());
+    assert_false(reconcile());
+    expect_field(BINDINGS "system:kube-dns", "roleRef.name", "system:kube-dns");
+    expect_field(BINDINGS "system:kube-dns", "subjects",
+        "[{kind: ServiceAccount, name: kube-dns, namespace: kube-system}]");
+    expect_field(BINDINGS "system:monitoring", "roleRef.name", "view");
+    expect_field(BINDINGS "system:node-proxier", "subjects.0.name", "x");
+    expect_field(BINDINGS "system:node-proxier", "subjects.1.name", "system:kube-proxy");
+}
+
+TEST_WITH(a_refused_object_does_not_hold_up_the_others, setup, teardown)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 4 << 20};
+    AUTO(view_release) struct view *view = NULL;
+
+    ask("DELETE", "/api/v1/namespaces/default/services/kubernetes", "");
+    ask("DELETE", ROLES "view", "");
+    ask("POST", "/api/v1/namespaces/default/resourcequotas",
+        "{metadata: {name: q}, spec: {hard: {services: '0'}}}");
+    ask("PUT", "/api/v1/namespaces/default/resourcequotas/q/status",
+        "{metadata: {name: q}, status: {hard: {services: '0'}, used: {services: '0'}}}");
+    assert_true(reconcile());
+    ask("GET", ROLES "view", "");
+    view = state_view(rig.state);
+    assert_int_equal(
+        genesis_command(rig.world.env, view, &(struct genesis_options){0}, &body), ERR_FORBIDDEN);
+    ask("DELETE", "/api/v1/namespaces/default/resourcequotas/q", "");
+    assert_true(reconcile());
+    expect_field("/api/v1/namespaces/default/services/kubernetes", "spec.clusterIP", "10.96.0.1");
+}
+
+TEST(only_the_deletion_of_a_default_object_starts_a_repair)
+{
+    static const struct {
+        const char *group, *resource, *namespace, *name;
+        bool is_needed;
+    } rows[] = {{"", "namespaces", "", "kube-node-lease", true}, {"", "namespaces", "", "a", false},
+        {"", "services", "default", "kubernetes", true}, {"", "services", "a", "kubernetes", false},
+        {"", "endpoints", "default", "kubernetes", false},
+        {"networking.k8s.io", "servicecidrs", "", "kubernetes", true},
+        {"networking.k8s.io", "ingresses", "a", "kubernetes", false},
+        {"rbac.authorization.k8s.io", "clusterrolebindings", "", "system:discovery", true},
+        {"rbac.authorization.k8s.io", "clusterrolebindings", "", "view", false},
+        {"rbac.authorization.k8s.io", "roles", "kube-system",
+            "extension-apiserver-authentication-reader", true},
+        {"rbac.authorization.k8s.io", "roles", "a", "extension-apiserver-authentication-reader",
+            false},
+        {"example.com", "clusterroles", "", "view", false}};
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const struct object_key key =
+            object_key_of(rows[i].group, rows[i].resource, rows[i].namespace, rows[i].name);
+
+        assert_int_equal(genesis_is_needed(&key, 0), rows[i].is_needed);
+    }
+}

@@ -8,7 +8,7 @@ TEST(extension_servers_get_the_ca_to_trust)
 {
     static const struct reactor *const reactors[] = {&extension_trust_reactor};
     struct crew_rig rig;
-    struct doc map, role;
+    struct doc map;
 
     crew_rig_lead(&rig, reactors, 1);
     assert_int_equal(crew_rig_count(&rig, "configmaps"), 0);
@@ -21,9 +21,6 @@ TEST(extension_servers_get_the_ca_to_trust)
     assert_true(text_is(tree_text(&map, "requestheader-client-ca-file"), "the root"));
     assert_true(
         text_is(tree_text(&map, "requestheader-allowed-names"), "[\"front-proxy-client\"]"));
-    role = crew_rig_nth(&rig, "roles", 0);
-    assert_string_equal(crew_rig_text(&rig, &role, "rules.0.resourceNames.0"),
-        "extension-apiserver-authentication");
     assert_int_equal(rig.failures, 0);
     crew_rig_deinit(&rig);
 }

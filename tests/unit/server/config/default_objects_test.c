@@ -2,8 +2,6 @@
 #include "support/reckon_rig.h"
 #include "unit/unit.h"
 
-#define ROLE "rbac.authorization.k8s.io/clusterroles//system:aggregated-metrics-reader"
-
 static struct reckon_rig rig;
 
 static int teardown(void **cmocka_state)
@@ -13,14 +11,20 @@ static int teardown(void **cmocka_state)
     return 0;
 }
 
-TEST_WITH(the_role_that_metrics_server_takes_along_returns, NULL, teardown)
+TEST_WITH(deleted_default_objects_return, NULL, teardown)
 {
+    static const char *const keys[] = {
+        "rbac.authorization.k8s.io/clusterroles//system:aggregated-metrics-reader",
+        "/namespaces//kube-node-lease", "/services/default/kubernetes"};
     const char *data = rig.servers[1].data;
 
     reckon_rig_init(&rig, RECKON);
     assert_int_equal(
         reckon_rig_start(&rig, 1, NULL, "--api", "127.0.0.1:0", NULL), RECKON_RIG_SERVING);
-    reckon_rig_wait(&rig, "metrics.k8s.io", "object", "get", ROLE, "--data", data, NULL);
-    assert_int_equal(reckon_rig_run(&rig, "object", "delete", ROLE, "--data", data, NULL), 0);
-    reckon_rig_wait(&rig, "metrics.k8s.io", "object", "get", ROLE, "--data", data, NULL);
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        reckon_rig_wait(&rig, "metadata", "object", "get", keys[i], "--data", data, NULL);
+        assert_int_equal(
+            reckon_rig_run(&rig, "object", "delete", keys[i], "--data", data, NULL), 0);
+        reckon_rig_wait(&rig, "metadata", "object", "get", keys[i], "--data", data, NULL);
+    }
 }
