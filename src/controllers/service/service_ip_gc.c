@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Two controllers for ClusterIPs. One releases the IPAddress objects whose Service is gone. The
- * other delays the deletion of a ServiceCIDR until none of its addresses is in use.
+ * Two controllers for ClusterIPs. One releases the IPAddress objects whose Service is gone, and
+ * recreates those that are deleted while it needs them. The other delays the deletion of a
+ * ServiceCIDR until none of its addresses is in use.
  */
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
@@ -52,6 +53,20 @@ static void enqueue_addresses(const struct object *service, struct reactor_touch
     }
 }
 
+static void enqueue_parent(const struct object *address, struct reactor_touch *touch)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ADDRESSES_MEMORY_MAX};
+    struct doc parent;
+
+    if (doc_msgpack_decode(
+            object_peek_value(address, "spec", "parentRef"), &arena, &parent, NULL) == ERR_OK &&
+        TEXT_IS(&parent, ParentReference.resource, "services")) {
+        lookup_touch(touch, &(struct object_key){.resource = bytes_of_string("services"),
+                                .namespace = GET_TEXT(&parent, ParentReference.namespace),
+                                .name = GET_TEXT(&parent, ParentReference.name)});
+    }
+}
+
 /* A deleted or changed Service may no longer use its previous ClusterIPs. */
 static void on_service_changed(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
@@ -59,12 +74,44 @@ static void on_service_changed(const struct change *change, const struct schema_
     (void)view;
     if (kind->builtin == KIND_IP_ADDRESS && change->after != NULL) {
         reactor_touch(touch, change_key(change));
+    } else if (kind->builtin == KIND_IP_ADDRESS) {
+        enqueue_parent(change->before, touch);
     } else if (kind->builtin == KIND_SERVICE && change->before != NULL) {
         enqueue_addresses(change->before, touch);
     }
 }
 
-static enum err release_address(const struct reactor_input *input, struct reaction *out_reaction)
+/* Without its IPAddress, another Service could get the same ClusterIP. */
+static enum err restore_addresses(const struct reactor_input *input, const struct object_key *key,
+    const struct doc *service, struct reaction *reaction)
+{
+    struct tree tree = {.arena = input->arena};
+
+    FOR_EACH (address, GET_LIST(service, Service.spec.clusterIPs)) {
+        char name[IP_TEXT_MAX];
+        struct doc doc, now;
+        struct ip ip;
+        bool is_taken;
+
+        if (!ip_read(doc_bytes(address), &ip)) {
+            continue;
+        }
+        TRY(service_alloc_is_address_taken(
+            input->view, NULL, doc_bytes(address), input->arena, &is_taken));
+        if (is_taken) {
+            continue;
+        }
+        ip_write(&ip, name);
+        now = lookup_now(input, &tree);
+        doc = service_alloc_address(&tree, key, doc_bytes(address), doc_bytes(&now));
+        SET_FIELD(&tree, tree_member(&doc, "metadata"), ObjectMeta.name,
+            tree_copy_text(&tree, bytes_of_string(name)));
+        TRY(reaction_create(reaction, &tree, KIND_IP_ADDRESS, doc));
+    }
+    return ERR_OK;
+}
+
+static enum err repair_addresses(const struct reactor_input *input, struct reaction *out_reaction)
 {
     struct object_key key;
     const struct object *object;
@@ -75,16 +122,19 @@ static enum err release_address(const struct reactor_input *input, struct reacti
     if (object == NULL) {
         return ERR_OK;
     }
+    if (text_is(key.resource, "services")) {
+        return restore_addresses(input, &key, &doc, out_reaction);
+    }
     TRY(service_alloc_is_stale(input->view, object, input->arena, &is_stale));
     return is_stale ? reaction_delete(out_reaction, KIND_IP_ADDRESS, doc) : ERR_OK;
 }
 
 const struct reactor service_ip_gc_reactor = {.name = "service-ip-repair-controller",
-    .version = 2,
+    .version = 3,
     .user = REACTOR_API_SERVER_USER,
     .is_api_server = true,
     .on_change = on_service_changed,
-    .react = release_address};
+    .react = repair_addresses};
 
 /* -- Ranges ------------------------------------------------------------------------------------ */
 

@@ -63,6 +63,23 @@ TEST(an_address_goes_with_its_service)
     crew_rig_deinit(&rig);
 }
 
+TEST(a_deleted_address_returns_while_its_service_has_it)
+{
+    struct crew_rig rig;
+    struct doc address;
+
+    crew_rig_lead(&rig, reactors, 2);
+    put_service(&rig, "10.96.0.7");
+    put_address(&rig, "10.96.0.7");
+    crew_rig_settle(&rig);
+    crew_rig_drop(&rig, "ipaddresses", "10.96.0.7");
+    crew_rig_settle(&rig);
+    address = crew_rig_get(&rig, "ipaddresses", "10.96.0.7");
+    assert_string_equal(crew_rig_text(&rig, &address, "spec.parentRef.name"), "web");
+    assert_int_equal(rig.failures, 0);
+    crew_rig_deinit(&rig);
+}
+
 TEST(a_range_stays_while_it_is_needed)
 {
     static const char going[] = ", deletionTimestamp: '2026-01-01T00:00:00Z', finalizers: "
