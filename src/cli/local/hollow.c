@@ -48,6 +48,8 @@ struct hollow {
     uint32_t client_index; /* The client that was used last. */
     bool is_ready;
     uint32_t next_beat, refused;
+    uint32_t
+        creations_due; /* A Lease is gone, so that many heartbeats first try to create theirs. */
     uint64_t beats_due_ms;
     struct list pods; /* The queue of struct pod_request. */
     uint32_t pods_busy, running;
@@ -89,6 +91,23 @@ static void on_beat_answered(void *data, const struct api_outcome *outcome)
     struct hollow *hollow = data;
 
     hollow->refused += outcome->result != ERR_OK;
+    if (outcome->result == ERR_NOT_FOUND) {
+        hollow->creations_due = hollow->options.nodes;
+    }
+}
+
+static enum err create_lease(struct hollow *hollow, uint32_t number, api_answered_fn on_answered)
+{
+    return send_json(hollow, "POST", LEASES, API_CLIENT_JSON, on_answered,
+        "{\"metadata\":{\"name\":\"node-%05u\"},\"spec\":{\"holderIdentity\":\"node-%05u\","
+        "\"leaseDurationSeconds\":40,\"renewTime\":\"" LONG_AGO ".000000Z\"}}",
+        number, number);
+}
+
+static void on_lease_created(void *data, const struct api_outcome *outcome)
+{
+    (void)data;
+    (void)outcome; /* After a failure, the next heartbeat finds the Lease missing again. */
 }
 
 /* Renew the Leases that are due. `beats_due_ms` is scaled by the node count to avoid fractions. */
@@ -101,6 +120,10 @@ static void on_beat_due(void *data)
 
     timestamp_write(env_wall_ms(hollow->options.env), now);
     while (hollow->beats_due_ms <= now_ms * nodes) {
+        if (hollow->creations_due > 0) {
+            hollow->creations_due--;
+            hollow->refused += create_lease(hollow, hollow->next_beat, on_lease_created) != ERR_OK;
+        }
         snprintf(target, sizeof target, LEASES "/node-%05u", hollow->next_beat);
         hollow->refused += send_json(hollow, "PATCH", target, API_CLIENT_MERGE_PATCH,
                                on_beat_answered, "{\"spec\":{\"renewTime\":\"%.19s.%06uZ\"}}", now,
@@ -270,10 +293,7 @@ static enum err send_setup_request(struct hollow *hollow, uint32_t step)
             "\"beta.kubernetes.io/arch\":\"" PLATFORM_ARCHITECTURE "\"}}}",
             number, number, number % 3);
     case 1:
-        return send_json(hollow, "POST", LEASES, API_CLIENT_JSON, on_setup_done,
-            "{\"metadata\":{\"name\":\"node-%05u\"},\"spec\":{\"holderIdentity\":\"node-%05u\","
-            "\"leaseDurationSeconds\":40,\"renewTime\":\"" LONG_AGO ".000000Z\"}}",
-            number, number);
+        return create_lease(hollow, number, on_setup_done);
     default:
         snprintf(target, sizeof target, "/api/v1/nodes/node-%05u/status", number);
         return send_json(hollow, "PATCH", target, API_CLIENT_MERGE_PATCH, on_setup_done,
