@@ -632,8 +632,8 @@ static enum err verify_copy(const struct arguments *arguments, struct archive *a
     return err;
 }
 
-static enum err mark_restore(
-    struct env *env, const struct arguments *arguments, const char *dir, struct error *error)
+static enum err mark_restore(struct env *env, const struct arguments *arguments, const char *dir,
+    struct buffer *notes, struct error *error)
 {
     AUTO(view_release) struct view *view = NULL;
     struct archive *archive = NULL;
@@ -645,7 +645,7 @@ static enum err mark_restore(
     err = verify_copy(arguments, archive, &view, error);
     if (err == ERR_OK) {
         err = restore_marker_append(
-            env, archive, view, address_of(arguments), arguments->backup_key != NULL);
+            env, archive, view, address_of(arguments), arguments->backup_key != NULL, notes);
         if (err != ERR_OK) {
             error_set(error, err, "cannot record the restore in the log: %s", err_text(err));
         }
@@ -656,11 +656,13 @@ static enum err mark_restore(
 
 struct restoring {
     const struct arguments *arguments;
+    struct buffer *notes;
 };
 
 static enum err fill(void *data, struct env *env, const char *dir, struct error *error)
 {
-    const struct arguments *arguments = ((const struct restoring *)data)->arguments;
+    const struct restoring *restoring = data;
+    const struct arguments *arguments = restoring->arguments;
     char archive[PATH_MAX];
     bool is_sealed = false;
     enum err err;
@@ -686,12 +688,13 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
     if (err == ERR_OK) { /* This sets a fork's clock. */
         err = fork_world_restore(env, dir, error);
     }
-    return err == ERR_OK ? mark_restore(env, arguments, dir, error) : err;
+    return err == ERR_OK ? mark_restore(env, arguments, dir, restoring->notes, error) : err;
 }
 
 static enum err restore(struct env *env, const struct arguments *arguments, struct error *error)
 {
-    struct restoring restoring = {arguments};
+    AUTO(buffer_deinit) struct buffer notes = {.size_max = LOCKOUT_NOTES_MAX};
+    struct restoring restoring = {arguments, &notes};
     const struct new_cluster_options options = {.env = env,
         .dir = arguments->data,
         .doing = "restoring",
@@ -705,6 +708,11 @@ static enum err restore(struct env *env, const struct arguments *arguments, stru
     if (err == ERR_OK) {
         printf("%s: server %" PRIu64 " at %s, %" PRIu64 " entries, revision %" PRIu64 "\n",
             made.dir, made.server_id, options.address, made.entries, made.revision);
+        printf("%.*s", TEXT_OF(buffer_bytes(&notes)));
+    }
+    if (err == ERR_OK && options.keeps_ca) {
+        fprintf(stderr, "Warning: a snapshot lacks what happened after it was saved. Revoke again "
+                        "what you revoked since, and repeat later key rotations.\n");
     }
     return err;
 }

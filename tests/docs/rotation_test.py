@@ -230,14 +230,17 @@ class Drill:
 
     # -- Restores
 
+    def await_backup(self, revision):
+        self.server.wait("reckon backup list %s | awk -F '[.][.]' 'END {exit $2+0 < %d}'"
+                         % (BACKUP, revision))
+
     def save(self):
         revision = self.change_secret()
         folder = "/mnt/point-%d-%s" % (revision, self.value.replace("/", "_"))
         for heading, name in (("Save a snapshot", "new-ca"), ("Keep the CA", "with-ca")):
             self.server.run("rm -f cluster.reckon; %smkdir -p %s/%s; cp *.key* cluster.reckon $_"
                             % (blocks.commands(SNAPSHOTS, heading)[0], folder, name))
-        self.server.wait("reckon backup list %s | awk -F '[.][.]' 'END {exit $2+0 < %d}'"
-                         % (BACKUP, revision))
+        self.await_backup(revision)
         self.points.append(Point(folder, revision, self.authorities, self.value, self.pod.name,
                                  frozenset(self.server_ids)))
         self.backed_up.append(self.points[-1])
@@ -258,7 +261,10 @@ class Drill:
         return point
 
     def restore_point(self):
+        self.await_backup(self.change_secret())
+        latest = self.authorities
         point = self.lose_servers("with-ca", self.backed_up)
+        self.authorities = latest  # A continuous backup keeps the later steps.
         command = blocks.commands(CONTINUOUS, "Restore to a point in time")[1]
         self.join_servers(self.server.run(
             command.replace("s3://backups/prod", BACKUP).replace("4703", str(point.revision))))

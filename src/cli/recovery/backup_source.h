@@ -10,6 +10,7 @@
 
 #include "cli/arguments.h"
 #include "server/backup/backup_catalog.h"
+#include "state/view.h"
 
 struct backup_source {
     struct env *env;
@@ -67,6 +68,26 @@ MUST_USE enum err backup_source_store_hashes(struct backup_source *source,
  */
 MUST_USE enum err backup_source_walk(struct backup_source *source, struct archive_mark *mark,
     uint64_t last, archive_entry_fn on_entry, void *data, struct error *error);
+
+/* -- The latest state (backup_source_end.c) ---------------------------------------------------- */
+
+struct backup_end {
+    struct view *view; /* The last state that can be rebuilt; NULL: there is none. */
+    uint64_t index;    /* Its last entry. */
+    bool is_complete;  /* No damage or gap hides later changes. */
+    /* The last step of a CA rotation that ended before the one in `view` began; may be empty. */
+    struct buffer ended_rotation;
+};
+
+/* Fill a zeroed `end` from the newest timeline. Rotations up to revision `after` are ignored.
+ * Damage is no error, because it must not prevent the restore of an earlier point. */
+MUST_USE enum err backup_source_load_end(const struct backup_source *source, uint64_t after,
+    struct backup_end *end, struct error *error);
+void backup_end_deinit(struct backup_end *end);
+
+/* If `entry` ends a CA rotation, replace `rotation` by that object's body. It may be zeroed. */
+MUST_USE enum err backup_source_note_rotation(
+    const struct archive_entry *entry, struct buffer *rotation);
 
 /* -- Damage (backup_source_salvage.c) ---------------------------------------------------------- */
 

@@ -2,6 +2,7 @@
 #include "cli/recovery/lockout.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "api/history/timeline.h"
 #include "api/identity/revocation.h"
@@ -9,65 +10,84 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "cli/recovery/lockout_impl.h"
 #include "log/client.h"
 #include "server/ca_rotation.h"
 #include "server/join_record.h"
 #include "server/recovery/incarnation.h"
 #include "state/view_resource.h"
 
-enum { BODY_MAX = 4096, OPERATIONS_MAX = 1024, REASON_SIZE = 80 };
+#define LIST_SIZE_MAX ((size_t)4 << 30)
 
-struct lockout {
-    struct env *env;
-    const struct view *view;
-    const char *command;
-    struct arena arena; /* Owns what the operations point to. */
-    struct operation operations[OPERATIONS_MAX];
-    uint32_t count;
-};
+enum { BODY_MAX = 4096, BATCH_OPERATIONS = 1024, BATCH_SIZE = 1 << 20, REASON_SIZE = 80 };
 
 static void lockout_deinit(struct lockout *lockout)
 {
     arena_deinit(&lockout->arena);
+    buffer_deinit(&lockout->operations);
 }
 
-static struct bytes keep(struct lockout *lockout, struct bytes bytes)
+static const struct operation *operations_of(const struct lockout *lockout, size_t *out_count)
 {
-    uint8_t *copy = arena_alloc(&lockout->arena, bytes.size);
+    *out_count = lockout->operations.size / sizeof(struct operation);
+    return (const void *)lockout->operations.base;
+}
 
-    if (copy != NULL) {
-        memcpy(copy, bytes.base, bytes.size);
+static enum err keep(struct lockout *lockout, struct bytes *bytes)
+{
+    if (bytes->size == 0) {
+        return ERR_OK;
     }
-    return bytes_of(copy, copy != NULL ? bytes.size : 0);
+    bytes->base = arena_copy(&lockout->arena, *bytes);
+    return bytes->base != NULL ? ERR_OK : ERR_NO_MEMORY;
 }
 
-/* Put `payload` at `key`; an empty payload deletes the object if it exists. */
-static enum err add_operation(struct lockout *lockout, struct object_key key, struct bytes payload)
+enum err lockout_add(
+    struct lockout *lockout, struct object_key key, struct bytes payload, const uint8_t *uid)
 {
-    const struct object *object = view_get(lockout->view, &key);
-    struct operation operation = {.kind = OPERATION_DELETE, .key = key};
-    uint8_t uid[OBJECT_UID_SIZE];
+    const struct object *object = view_get(lockout->options->view, &key);
+    struct operation operation = {.kind = payload.size > 0 ? OPERATION_PUT : OPERATION_DELETE,
+        .key = key,
+        .payload = payload};
+    uint8_t random[OBJECT_UID_SIZE];
+    struct bytes id = bytes_of(uid != NULL ? uid : random, OBJECT_UID_SIZE);
 
     if (payload.size == 0 && object == NULL) {
         return ERR_OK;
     }
-    if (lockout->count == OPERATIONS_MAX) {
-        return ERR_TOO_MANY;
+    env_random(lockout->options->env, random, sizeof random);
+    id.base = object != NULL ? object_uid(object) : id.base;
+    TRY(keep(lockout, &id));
+    operation.uid = id.base;
+    TRY(keep(lockout, &operation.key.name));
+    TRY(keep(lockout, &operation.payload));
+    return buffer_append(&lockout->operations, &operation, sizeof operation);
+}
+
+static bool is_same_key(const struct object_key *one, const struct object_key *other)
+{
+    return bytes_are_equal(one->name, other->name) &&
+           bytes_are_equal(one->namespace, other->namespace) &&
+           bytes_are_equal(one->resource, other->resource) &&
+           bytes_are_equal(one->group, other->group);
+}
+
+bool lockout_has(const struct lockout *lockout, const struct object_key *key)
+{
+    size_t count;
+    const struct operation *operations = operations_of(lockout, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (is_same_key(&operations[i].key, key)) {
+            return true;
+        }
     }
-    env_random(lockout->env, uid, sizeof uid);
-    operation.key.name = keep(lockout, key.name);
-    operation.uid =
-        object != NULL ? object_uid(object) : keep(lockout, bytes_of(uid, sizeof uid)).base;
-    if (payload.size > 0) {
-        operation.kind = OPERATION_PUT;
-        operation.payload = keep(lockout, payload);
-    }
-    if (operation.key.name.size == 0 || operation.uid == NULL ||
-        operation.payload.size != payload.size) {
-        return ERR_NO_MEMORY;
-    }
-    lockout->operations[lockout->count++] = operation;
-    return ERR_OK;
+    return false;
+}
+
+static enum err add_operation(struct lockout *lockout, struct object_key key, struct bytes payload)
+{
+    return lockout_add(lockout, key, payload, NULL);
 }
 
 /* Mark a server as removed, as `reckon member remove` does, or undo that if `is_removed` is
@@ -83,10 +103,10 @@ static enum err set_server(
     char reason[REASON_SIZE];
     enum err err = join_record_encode_server(&server, &record);
 
-    snprintf(reason, sizeof reason, "the server was removed by %s", lockout->command);
+    snprintf(reason, sizeof reason, "the server was removed by %s", lockout->options->command);
     TRY(err);
     if (is_removed) {
-        TRY(revocation_encode(env_wall_ms(lockout->env), reason, &revocation));
+        TRY(revocation_encode(env_wall_ms(lockout->options->env), reason, &revocation));
     }
     join_record_name_server(id, name);
     credential_name_server(id, credential);
@@ -135,82 +155,96 @@ static enum err raise_incarnation(struct lockout *lockout)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
 
-    TRY(incarnation_encode_next(lockout->view, env_wall_ms(lockout->env), &body));
+    TRY(incarnation_encode_next(lockout->options->view, env_wall_ms(lockout->options->env), &body));
     return add_operation(lockout, incarnation_key(), buffer_bytes(&body));
 }
 
-/* This comes last, and leaves the tokens that do not fit into the entry. They admit nobody. */
-static enum err delete_tokens(struct lockout *lockout, const char *resource)
+static enum err list_changes(struct lockout *lockout)
 {
-    const struct object *object;
-    struct object_key key;
-    struct view_list list;
+    const struct lockout_options *options = lockout->options;
 
-    TRY(view_list_resource(&list, lockout->view, bytes_of_string(JOIN_RECORD_GROUP),
-        bytes_of_string(resource), VIEW_ALL_NAMESPACES));
-    while (lockout->count < OPERATIONS_MAX && (object = view_list_next(&list)) != NULL) {
-        TRY(object_key_decode(object_key_encoded(object), &key));
-        TRY(add_operation(lockout, key, bytes_of(NULL, 0)));
+    if (options->timeline.size > 0) {
+        TRY(add_operation(lockout, timeline_key(), options->timeline));
     }
-    return ERR_OK;
+    TRY(set_server(lockout, options->server_id, bytes_of_string(options->address), false));
+    for (uint32_t i = 0; i < options->members->count; i++) {
+        const struct member *member = &options->members->items[i];
+
+        if (member->id != options->server_id) {
+            TRY(set_server(lockout, member->id, bytes_of_string(member->address), true));
+        }
+    }
+    TRY(remove_joining(lockout, options));
+    TRY(raise_incarnation(lockout));
+    if (options->has_new_ca) {
+        TRY(add_operation(lockout, ca_rotation_key(), bytes_of(NULL, 0)));
+    }
+    return options->later != NULL ? lockout_add_credentials(lockout) : ERR_OK;
 }
 
-static enum err forget_former_ca(struct lockout *lockout)
-{
-    TRY(add_operation(lockout, ca_rotation_key(), bytes_of(NULL, 0)));
-    TRY(delete_tokens(lockout, JOIN_RECORD_TOKENS));
-    return delete_tokens(lockout, JOIN_RECORD_NODE_TOKENS);
-}
+/* -- Entries ----------------------------------------------------------------------------------- */
 
-static enum err encode_header(const struct lockout_options *options, uint32_t operations,
-    struct bytes body, struct buffer *out_header)
+/* Without `operations`, the entry takes `count` revisions and is then rejected. */
+static enum err encode_entry(const struct lockout_options *options,
+    const struct operation *operations, uint32_t count, lockout_entry_fn on_entry, void *data)
 {
+    AUTO(buffer_deinit) struct buffer encoded = {.size_max = ENTRY_HEADER_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
     struct entry_header header = {.kind = COMMAND_OBJECTS,
         .time_ms = env_wall_ms(options->env),
         .actor = {.user = bytes_of_string("system:reckon"),
             .method = bytes_of_string("server"),
             .agent = bytes_of_string("reckon/" RECKON_VERSION),
             .command = bytes_of_string(options->command)},
-        .operations = operations};
+        .operations = count};
 
+    TRY(join_record_encode_body(options->env, operations, operations != NULL ? count : 0, &body));
     client_make_id(options->env, &header.id);
-    entry_body_hash(body, header.body_hash);
-    return entry_header_encode(&header, out_header);
+    entry_body_hash(buffer_bytes(&body), header.body_hash);
+    TRY(entry_header_encode(&header, &encoded));
+    return on_entry(data,
+        (struct entry){
+            .type = ENTRY_COMMAND, .header = buffer_bytes(&encoded), .body = buffer_bytes(&body)});
+}
+
+/* How many of the operations share the next entry. A step of a CA rotation has its own entry, as
+ * backup_source_note_rotation() expects. */
+static uint32_t count_batch(const struct operation *operations, size_t left)
+{
+    const struct object_key rotation = ca_rotation_key();
+    size_t size = operations[0].payload.size;
+    uint32_t count = 1;
+
+    while (count < MIN(left, BATCH_OPERATIONS) &&
+           size + operations[count].payload.size <= BATCH_SIZE &&
+           !is_same_key(&operations[count - 1].key, &rotation) &&
+           !is_same_key(&operations[count].key, &rotation)) {
+        size += operations[count++].payload.size;
+    }
+    return count;
 }
 
 enum err lockout_encode(
-    const struct lockout_options *options, struct buffer *out_header, struct buffer *out_body)
+    const struct lockout_options *options, lockout_entry_fn on_entry, void *data)
 {
     AUTO(lockout_deinit)
     struct lockout lockout = {
-        .env = options->env, .view = options->view, .command = options->command};
+        .options = options, .arena.size_max = LIST_SIZE_MAX, .operations.size_max = LIST_SIZE_MAX};
+    const struct operation *operations;
+    uint32_t count;
+    size_t total;
 
-    arena_init(&lockout.arena, (size_t)OPERATIONS_MAX * BODY_MAX);
-    if (options->timeline.size > 0) {
-        TRY(add_operation(&lockout, timeline_key(), options->timeline));
+    TRY(list_changes(&lockout));
+    for (uint64_t left = options->skipped; left > 0; left -= count) {
+        count = (uint32_t)MIN(left, ENTRY_OPERATIONS_MAX);
+        TRY(encode_entry(options, NULL, count, on_entry, data));
     }
-    TRY(set_server(&lockout, options->server_id, bytes_of_string(options->address), false));
-    for (uint32_t i = 0; i < options->members->count; i++) {
-        const struct member *member = &options->members->items[i];
-
-        if (member->id != options->server_id) {
-            TRY(set_server(&lockout, member->id, bytes_of_string(member->address), true));
-        }
+    operations = operations_of(&lockout, &total);
+    for (size_t at = 0; at < total; at += count) {
+        count = count_batch(&operations[at], total - at);
+        TRY(encode_entry(options, &operations[at], count, on_entry, data));
     }
-    TRY(remove_joining(&lockout, options));
-    TRY(raise_incarnation(&lockout));
-    if (options->has_new_ca) {
-        TRY(forget_former_ca(&lockout));
-    }
-    TRY(join_record_encode_body(lockout.env, lockout.operations, lockout.count, out_body));
-    return encode_header(options, lockout.count, buffer_bytes(out_body), out_header);
-}
-
-enum err lockout_encode_skip(
-    const struct lockout_options *options, struct buffer *out_header, struct buffer *out_body)
-{
-    TRY(join_record_encode_body(options->env, NULL, 0, out_body));
-    return encode_header(options, ENTRY_OPERATIONS_MAX, buffer_bytes(out_body), out_header);
+    return ERR_OK;
 }
 
 uint64_t lockout_unused_id(

@@ -5,12 +5,14 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/text.h"
 #include "base/timestamp.h"
 #include "base/try.h"
 #include "cli/recovery/backup_flags.h"
 #include "cli/recovery/backup_source.h"
 #include "cli/recovery/lockout.h"
 #include "cli/recovery/new_cluster.h"
+#include "cli/recovery/restore_marker.h"
 #include "cli/recovery/restore_redactions.h"
 #include "cli/recovery/stopped_server.h"
 #include "history/redact/tombstone.h"
@@ -24,6 +26,7 @@
 #include "security/pki.h"
 #include "server/backup/backup_hashes.h"
 #include "server/ca_rotation.h"
+#include "server/seal_file.h"
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 
@@ -50,6 +53,9 @@ struct restoring {
     struct buffer bodiless; /* Indices of the writes after `start` whose body the backup lacks. */
     struct buffer rotation; /* The CA rotation object at its latest last step after `start`. */
     struct backup_redactions redactions;
+    struct backup_end end;
+    struct seal_keys roots;
+    struct buffer notes; /* As in struct lockout_options. */
     uint64_t first_ms, last_ms;
     uint64_t redacted_ms; /* The time of the last restored redaction; 0: none. */
     uint64_t redacted_index;
@@ -65,6 +71,9 @@ static void restoring_deinit(struct restoring *restoring)
     buffer_deinit(&restoring->bodiless);
     buffer_deinit(&restoring->rotation);
     backup_redactions_deinit(&restoring->redactions);
+    seal_keys_deinit(&restoring->roots);
+    backup_end_deinit(&restoring->end);
+    buffer_deinit(&restoring->notes);
     backup_source_close(&restoring->source);
 }
 
@@ -201,29 +210,6 @@ static enum err store_files(struct restoring *restoring, const char *dir, struct
     return ERR_OK;
 }
 
-static enum err record_rotation(
-    struct restoring *restoring, const struct archive_entry *entry, uint32_t kind)
-{
-    AUTO(command_body_deinit) struct command_body body = {0};
-    AUTO(arena_deinit) struct arena arena = {.size_max = ROTATION_MAX};
-    const struct object_key key = ca_rotation_key();
-    struct command_reader reader;
-    struct operation operation;
-    struct ca_rotation rotation;
-
-    command_body_open_entry(&body, kind, entry);
-    command_body_read(&body, &reader);
-    if (!command_reader_next(&reader, &operation) || operation.kind != OPERATION_PUT ||
-        !bytes_are_equal(operation.key.group, key.group) ||
-        !bytes_are_equal(operation.key.resource, key.resource) ||
-        ca_rotation_decode(operation.payload, &arena, &rotation) != ERR_OK ||
-        rotation.phase != CA_ROTATION_ALONE) {
-        return ERR_OK;
-    }
-    buffer_clear(&restoring->rotation);
-    return buffer_append(&restoring->rotation, operation.payload.base, operation.payload.size);
-}
-
 /* After a redaction, the server starts from the state at the target and replays nothing. That state
  * has only the newest rotation, so the CA files must reflect the one that ended before it. */
 static enum err apply_rotation(struct restoring *restoring, const char *dir, struct error *error)
@@ -347,9 +333,8 @@ static enum err on_entry_read(void *data, const struct archive_entry *entry)
         err = backup_redactions_add_entry(&restoring->redactions, entry,
             (struct backup_place){.limit = UINT64_MAX, .is_restored = true});
     }
-    if (err == ERR_OK && entry->index > restoring->start.index && entry->operations == 1 &&
-        !entry->is_purged && command_body_is(header.kind)) {
-        err = record_rotation(restoring, entry, header.kind);
+    if (err == ERR_OK && entry->index > restoring->start.index) {
+        err = backup_source_note_rotation(entry, &restoring->rotation);
     }
     if (err == ERR_OK && entry->is_purged && entry->operations > 0 &&
         entry->index > restoring->start.index) {
@@ -441,20 +426,6 @@ static enum err load_view(struct restoring *restoring, struct view **out_view)
         log, restoring->start.index != 0 || has_redactions(restoring), out_view);
 }
 
-static enum err append_command(
-    struct restoring *restoring, uint64_t index, struct buffer *header, struct buffer *body)
-{
-    enum err err = append_entry(restoring, index,
-        &(struct entry){.term = restoring->mark.term + 1,
-            .type = ENTRY_COMMAND,
-            .header = buffer_bytes(header),
-            .body = buffer_bytes(body)});
-
-    buffer_clear(header);
-    buffer_clear(body);
-    return err;
-}
-
 static uint64_t last_revision(const struct backup_catalog *catalog)
 {
     uint64_t revision = 0;
@@ -465,29 +436,44 @@ static uint64_t last_revision(const struct backup_catalog *catalog)
     return revision;
 }
 
-static enum err append_timeline(struct restoring *restoring, const struct lockout_options *options)
+/* Whether the backup has nothing after the restored point. */
+static bool is_at_end(const struct restoring *restoring)
 {
-    AUTO(buffer_deinit) struct buffer header = {.size_max = ENTRY_HEADER_MAX};
-    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
-    uint64_t wanted = restoring->timeline.number + REVISION_MARGIN;
-    uint64_t index = restoring->mark.index + 1;
-    enum err err = ERR_OK;
+    const struct backup_source *source = &restoring->source;
 
-    for (restoring->timeline.revision = restoring->mark.revision_next;
-         err == ERR_OK && restoring->timeline.revision < wanted;
-         restoring->timeline.revision += ENTRY_OPERATIONS_MAX) {
-        err = lockout_encode_skip(options, &header, &body);
-        if (err == ERR_OK) {
-            err = append_command(restoring, index++, &header, &body);
-        }
-    }
-    TRY(err);
-    TRY(lockout_encode(options, &header, &body));
-    TRY(append_command(restoring, index, &header, &body));
-    return flush(restoring);
+    return source->timeline == backup_catalog_timeline(&source->catalog, NULL) &&
+           restoring->mark.revision_next > last_revision(&source->catalog);
 }
 
-static enum err begin_timeline(struct restoring *restoring)
+static enum err load_later(struct restoring *restoring, const struct view *view,
+    struct lockout_later *out_later, struct error *error)
+{
+    struct backup_end *end = &restoring->end;
+
+    if (is_at_end(restoring)) {
+        end->is_complete = true;
+        return ERR_OK;
+    }
+    TRY(backup_source_load_end(&restoring->source, view_stat(view)->revision, end, error));
+    *out_later = (struct lockout_later){.view = end->view,
+        .roots = &restoring->roots,
+        .is_complete = end->is_complete,
+        .ended_rotation = buffer_bytes(&end->ended_rotation)};
+    return ERR_OK;
+}
+
+/* A server of a later timeline may have been removed, so its ID is not free either. */
+static uint64_t choose_id(const struct restoring *restoring, const struct view *view)
+{
+    const uint64_t restores = (restoring->timeline.timeline >> 32) - 1;
+    const struct view *later = restoring->end.view != NULL ? restoring->end.view : view;
+    const uint64_t id = lockout_unused_id(view, &restoring->members, restores);
+    const uint64_t later_id = lockout_unused_id(later, &restoring->members, restores);
+
+    return id > later_id ? id : later_id;
+}
+
+static enum err begin_timeline(struct restoring *restoring, struct error *error)
 {
     AUTO(view_release) struct view *view = NULL;
     AUTO(buffer_deinit) struct buffer record = {.size_max = BACKUP_NAME_SIZE};
@@ -495,12 +481,16 @@ static enum err begin_timeline(struct restoring *restoring)
     struct lockout_options options = {.env = source->env,
         .members = &restoring->members,
         .address = restoring->address,
-        .command = "reckon restore"};
+        .command = "reckon restore",
+        .notes = &restoring->notes};
+    struct lockout_later later = {0};
     struct archive_identity identity = {0};
     uint32_t random;
     enum err err;
 
     TRY(load_view(restoring, &view));
+    TRY(load_later(restoring, view, &later, error));
+    options.later = is_at_end(restoring) ? NULL : &later;
     env_random(source->env, &random, sizeof random);
     restoring->timeline = (struct backup_name){
         .timeline = backup_timeline_next(backup_catalog_timeline(&source->catalog, NULL), random),
@@ -511,12 +501,13 @@ static enum err begin_timeline(struct restoring *restoring)
     err = backup_timeline_encode_restored(&restoring->timeline, &record);
     options.view = view;
     options.timeline = buffer_bytes(&record);
-    options.server_id = identity.server_id =
-        lockout_unused_id(view, &restoring->members, (restoring->timeline.timeline >> 32) - 1);
+    options.server_id = identity.server_id = choose_id(restoring, view);
     memcpy(identity.cluster_id, source->owner.cluster_id, sizeof identity.cluster_id);
     TRY(err);
     TRY(ops->set_identity(restoring->archive, &identity));
-    return append_timeline(restoring, &options);
+    restoring->timeline.revision = restoring->timeline.number + 1 + REVISION_MARGIN;
+    options.skipped = restoring->timeline.revision - restoring->mark.revision_next;
+    return restore_marker_store(restoring->archive, &restoring->mark, &options);
 }
 
 /* -- The command ------------------------------------------------------------------------------- */
@@ -535,7 +526,7 @@ static enum err fill_archive(struct restoring *restoring, struct error *error)
         TRY(restore_redactions_store_state(&restoring->redactions, restoring->archive));
     }
     TRY(erase(restoring));
-    TRY(begin_timeline(restoring));
+    TRY(begin_timeline(restoring, error));
     return has_redactions(restoring)
                ? restore_redactions_apply(&restoring->redactions, restoring->source.env,
                      restoring->archive, &restoring->mark)
@@ -548,6 +539,7 @@ static enum err fill(void *data, struct env *env, const char *dir, struct error 
     enum err err;
 
     TRY(store_files(restoring, dir, error));
+    TRY(seal_file_load(env, dir, &restoring->roots, error));
     TRY(ops->open(env, dir, false, &restoring->archive, error));
     err = fill_archive(restoring, error);
     ops->close(&restoring->archive);
@@ -575,6 +567,7 @@ static void report(const struct restoring *restoring, const struct new_cluster *
         restoring->mark.revision_next - 1, from, last, first);
     printf("%s: server %" PRIu64 " at %s; timeline %s continues at revision %" PRIu64 "\n",
         cluster->dir, cluster->server_id, restoring->address, to, restoring->timeline.revision);
+    printf("%.*s", TEXT_OF(buffer_bytes(&restoring->notes)));
     if (days >= SERVER_RETENTION_DAYS) {
         printf("to keep all of this history, start the server with --retention-days %" PRIu64
                " or more\n",
@@ -614,6 +607,11 @@ static void warn_of_limits(const struct restoring *restoring)
     if (restoring->redacted_index > (searched != NULL ? searched->index : 0)) {
         warn_of_redactions(restoring);
     }
+    if (!restoring->end.is_complete) {
+        fprintf(stderr,
+            "Warning: a part of the backup after the restored point is damaged or missing. Revoke "
+            "again what you revoked since, and repeat later key rotations.\n");
+    }
     if (!restoring->has_hashes) {
         fprintf(stderr,
             "Warning: this cluster cannot issue checkpoints or proofs, because the backup lacks "
@@ -629,7 +627,7 @@ static enum err restore(struct restoring *restoring, const struct arguments *arg
     TRY(backup_source_open(&restoring->source, options->env, arguments, error));
     backup_redactions_init(&restoring->redactions);
     buffer_init(&restoring->bodiless, PURGED_MAX);
-    buffer_init(&restoring->rotation, ROTATION_MAX);
+    buffer_init(&restoring->notes, LOCKOUT_NOTES_MAX);
     TRY(plan(restoring, arguments, error));
     return new_cluster_make(options, out_cluster, error);
 }

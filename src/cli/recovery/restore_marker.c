@@ -44,43 +44,61 @@ static uint64_t find_age_ms(struct env *env, struct archive *archive, uint64_t l
     return now_ms > time_ms ? now_ms - time_ms : 0;
 }
 
-static enum err add_entry(
-    struct run *run, const struct lockout_options *options, uint64_t term, bool is_last)
-{
-    AUTO(buffer_deinit) struct buffer header = {.size_max = ENTRY_HEADER_MAX};
-    AUTO(buffer_deinit) struct buffer body = {.size_max = ENTRY_BODY_MAX};
-    struct entry entry;
+struct appending {
+    struct archive *archive; /* NULL: all entries stay in `run`. */
+    struct run *run;
+    uint64_t index, term; /* Of the next entry. */
+};
 
-    TRY((is_last ? lockout_encode : lockout_encode_skip)(options, &header, &body));
-    entry = (struct entry){.term = term,
-        .type = ENTRY_COMMAND,
-        .header = buffer_bytes(&header),
-        .body = buffer_bytes(&body)};
-    return run_append(run, &entry);
+static void appending_deinit(struct appending *appending)
+{
+    run_unref(&appending->run);
 }
 
-static enum err append_entries(
-    struct archive *archive, const struct lockout_options *options, struct archive_mark mark)
+static enum err flush(struct appending *appending)
 {
-    const uint64_t margin = restore_marker_margin(find_age_ms(options->env, archive, mark.index));
-    const uint64_t term = mark.term + 1;
+    AUTO(run_unref) struct run *run = appending->run;
     const struct journal_position none = {0};
-    uint64_t left = margin / ENTRY_OPERATIONS_MAX + 1;
+    struct archive_mark mark;
 
-    while (left > 0) {
-        AUTO(run_unref) struct run *run = run_create(0);
+    appending->run = NULL;
+    return ops->append(appending->archive,
+        &(struct archive_piece){.run = run, .count = run_count(run)}, 1, &none, &mark);
+}
 
-        if (run == NULL) {
-            return ERR_NO_MEMORY;
-        }
-        run_set_first_index(run, mark.index + 1);
-        for (; left > 0 && run_count(run) < ENTRIES_PER_RUN; left--) {
-            TRY(add_entry(run, options, term, left == 1));
-        }
-        TRY(ops->append(archive, &(struct archive_piece){.run = run, .count = run_count(run)}, 1,
-            &none, &mark));
+static enum err add_entry(void *data, struct entry entry)
+{
+    struct appending *appending = data;
+
+    entry.term = appending->term;
+    if (appending->archive == NULL) {
+        return run_append(appending->run, &entry);
     }
-    return ERR_OK;
+    appending->index++;
+    if (appending->run != NULL) {
+        if (run_count(appending->run) < ENTRIES_PER_RUN &&
+            run_append(appending->run, &entry) == ERR_OK) {
+            return ERR_OK;
+        }
+        TRY(flush(appending));
+    }
+    appending->run = run_create(0);
+    if (appending->run == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    run_set_first_index(appending->run, appending->index - 1);
+    return run_append(appending->run, &entry);
+}
+
+enum err restore_marker_store(
+    struct archive *archive, const struct archive_mark *mark, const struct lockout_options *options)
+{
+    AUTO(appending_deinit)
+    struct appending appending = {
+        .archive = archive, .index = mark->index + 1, .term = mark->term + 1};
+
+    TRY(lockout_encode(options, add_entry, &appending));
+    return flush(&appending);
 }
 
 /* Only the object's revision changes: a continuous backup of this cluster has a new destination. */
@@ -96,14 +114,14 @@ static enum err copy_timeline(const struct view *view, struct buffer *out)
 
 enum err restore_marker_add(struct run *run, const struct lockout_options *options, uint64_t term)
 {
-    for (unsigned left = MARGIN_MIN / ENTRY_OPERATIONS_MAX + 1; left > 0; left--) {
-        TRY(add_entry(run, options, term, left == 1));
-    }
-    return ERR_OK;
+    struct lockout_options skipping = *options;
+
+    skipping.skipped = MARGIN_MIN;
+    return lockout_encode(&skipping, add_entry, &(struct appending){.run = run, .term = term});
 }
 
 enum err restore_marker_append(struct env *env, struct archive *archive, const struct view *view,
-    const char *address, bool keeps_ca)
+    const char *address, bool keeps_ca, struct buffer *notes)
 {
     AUTO(buffer_deinit) struct buffer configuration = {.size_max = ARCHIVE_CONFIGURATION_MAX};
     AUTO(buffer_deinit) struct buffer timeline = {.size_max = OBJECT_BODY_MAX};
@@ -113,7 +131,9 @@ enum err restore_marker_append(struct env *env, struct archive *archive, const s
         .members = &members,
         .address = address,
         .command = "reckon restore",
-        .has_new_ca = !keeps_ca};
+        .has_new_ca = !keeps_ca,
+        .later = &(struct lockout_later){0},
+        .notes = notes};
     struct archive_identity identity;
     struct journal_position journal;
     struct archive_mark mark;
@@ -133,5 +153,6 @@ enum err restore_marker_append(struct env *env, struct archive *archive, const s
     }
     options.server_id = identity.server_id;
     options.timeline = buffer_bytes(&timeline);
-    return append_entries(archive, &options, mark);
+    options.skipped = restore_marker_margin(find_age_ms(env, archive, mark.index));
+    return restore_marker_store(archive, &mark, &options);
 }

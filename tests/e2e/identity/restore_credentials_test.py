@@ -1,11 +1,12 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""What a restore does with CA rotations, tokens and server IDs.
+"""What a restore does with revocations, key rotations, tokens and server IDs.
 
     restore_credentials_test.py RECKON [WORD]
 """
 
 import base64
+import glob
 import json
 import os
 import re
@@ -27,13 +28,14 @@ def restore(cluster, *words):
     done = cluster.run(1, *words, "--advertise", cluster.address(1), check=False)
     expect(done.returncode == 0, done.stderr)
     cluster.start(1)
+    return done
 
 
 def restore_backup(cluster, *flags):
     cluster.tls = https.admin_context(cluster.data(1))
     wait_until_shipped(cluster, 1)
-    restore(cluster, "restore", cluster.folder + "/backup", "--backup-key",
-            cluster.folder + "/old/pki/ca.key", *flags)
+    return restore(cluster, "restore", cluster.folder + "/backup", "--backup-key",
+                   cluster.folder + "/old/pki/ca.key", *flags)
 
 
 def revision(cluster):
@@ -45,12 +47,13 @@ def tokens(cluster, number=1):
 
 
 def account_token(cluster):
-    return base64.b64decode(cluster.must("GET", DEFAULT + "/secrets/token")["data"]["token"])
+    data = cluster.must("GET", DEFAULT + "/secrets/token")["data"]
+    return base64.b64decode(data.get("token", ""))
 
 
 def is_valid(cluster, token):
-    return cluster.must("POST", "/apis/authentication.k8s.io/v1/tokenreviews",
-                        {"spec": {"token": token.decode()}})["status"].get("authenticated")
+    return token and cluster.must("POST", "/apis/authentication.k8s.io/v1/tokenreviews", {
+        "spec": {"token": token.decode()}})["status"].get("authenticated")
 
 
 def add_renamed_node(cluster):
@@ -119,6 +122,116 @@ def redaction_and_two_rotations(cluster):
              lambda: blocks(cluster.pki("ca.crt")) == blocks(bundle))
 
 
+def user(cluster, name):
+    """A TLS context with a new certificate, and the file that has it."""
+    config = cluster.run(1, "kubeconfig", "--user", name).stdout
+    pair = cluster.save(name + ".pem", "".join(
+        base64.b64decode(re.search(field + r'-data"?: "?([\w+/=]+)', config)[1]).decode()
+        for field in ("client-certificate", "client-key")))
+    context = https.unverified_context()
+    context.load_cert_chain(pair)
+    return context, cluster.save(name + ".kubeconfig", config)
+
+
+def is_accepted(cluster, context):
+    with https.Client(cluster.ip(1) + ":6443", context) as client:
+        return client.request("GET", "/api")[0] == 200
+
+
+def add_token_secret(cluster, name):
+    return base64.b64decode(cluster.must("POST", DEFAULT + "/secrets", {
+        "type": "kubernetes.io/service-account-token", "metadata": {"name": name, "annotations": {
+            "kubernetes.io/service-account.name": "default"}}})["data"]["token"])
+
+
+def signing_keys(cluster):
+    return re.findall(r"(?m)^(\S{40,})", cluster.run(1, "signing-key", "list").stdout)
+
+
+def later_withdrawals(cluster):
+    cluster.flags = "--backup-to", cluster.folder + "/backup"
+    cluster.begin(1)
+    publish_copies(cluster)
+    by_first_key = add_token_secret(cluster, "first-key")
+    cluster.run(1, "signing-key", "rotate", "--after", "0s")
+    cluster.must("PATCH", DEFAULT + "/secrets/token", {"data": {"token": ""}})
+    deleted, kept = account_token(cluster), add_token_secret(cluster, "kept")
+    replaced = add_token_secret(cluster, "replaced")
+    (ann, ann_file), (bob, _) = user(cluster, "ann"), user(cluster, "bob")
+    cluster.run(1, "token", "create", "--node", "stays")
+    staying = tokens(cluster)
+    leaked = cluster.run(1, "token", "create", "--uses", "100").stdout.strip()
+    bootstrap = "/api/v1/namespaces/kube-system/secrets"
+    cluster.must("POST", bootstrap, {"type": "bootstrap.kubernetes.io/token", "metadata": {
+        "name": "bootstrap-token-abcdef"}, "stringData": {"token-id": "abcdef"}})
+    target = revision(cluster)
+
+    cluster.run(1, "revoke", ann_file)
+    cluster.run(1, "token", "delete", leaked)
+    cluster.must("DELETE", bootstrap + "/bootstrap-token-abcdef")
+    cluster.must("DELETE", DEFAULT + "/secrets/token")
+    cluster.must("PATCH", DEFAULT + "/secrets/replaced", {"data": {"token": ""}})
+    cluster.run(1, "signing-key", "remove", "--yes", signing_keys(cluster)[0].lstrip("-"))
+    keys = signing_keys(cluster)
+
+    def expect_withdrawn():
+        expect(not is_accepted(cluster, ann), "the revoked certificate is refused")
+        expect(is_accepted(cluster, bob) and is_valid(cluster, kept), "others keep their access")
+        expect(not any(is_valid(cluster, one) for one in (by_first_key, deleted, replaced)),
+               "withdrawn tokens are refused")
+        expect(signing_keys(cluster) == keys and tokens(cluster) == staying, tokens(cluster))
+        expect(not cluster.must("GET", bootstrap)["items"], "the bootstrap token stays deleted")
+        wait_for("the Secret gets a new token", lambda: is_valid(cluster, account_token(cluster)))
+
+    said = restore_backup(cluster, "--to", target)
+    expect("secret/token -n default gets a new token" in said.stdout and not said.stderr, said)
+    expect_withdrawn()
+
+    # The second restore takes the later state from the second timeline.
+    cluster.run(1, "encryption", "rotate")
+    data_key = cluster.run(1, "encryption", "key").stdout.splitlines()
+    os.rename(cluster.folder + "/old", cluster.folder + "/older")
+    restore_backup(cluster, "--to", target)
+    expect_withdrawn()
+    expect(cluster.run(1, "encryption", "key").stdout.splitlines() == data_key, "the later key")
+
+
+def later_damage(cluster):
+    cluster.flags = "--backup-to", cluster.folder + "/backup"
+    cluster.begin(1)
+    ann, ann_file = user(cluster, "ann")
+    cluster.run(1, "token", "create")
+    target = revision(cluster)
+    cluster.run(1, "revoke", ann_file)
+    wait_until_shipped(cluster, 1)
+    cluster.must("POST", DEFAULT + "/configmaps", {"metadata": {"name": "lost"}})
+    wait_until_shipped(cluster, 1)
+    cluster.kill(1)
+    os.truncate(max(glob.glob(cluster.folder + "/backup/log_*")), 10)
+    said = restore(cluster, "restore", cluster.folder + "/backup", "--backup-key",
+                   cluster.folder + "/old/pki/ca.key", "--to", target)
+    expect("Revoke again what you revoked since" in said.stderr, said)
+    expect(not is_accepted(cluster, ann), "the readable revocation is kept")
+    expect(not tokens(cluster), "a token that may have been used is deleted")
+
+
+def later_ca_rotations(cluster):
+    cluster.flags = "--backup-to", cluster.folder + "/backup"
+    cluster.begin(1)
+    retired = cluster.save("retired.pem", cluster.pki("admin.crt") + cluster.pki("admin.key"))
+    target = revision(cluster)
+    for _ in range(3):
+        cluster.rotate()
+    bob, _ = user(cluster, "bob")
+    cluster.rotate()
+    bundle = wait_for("a third CA is trusted", lambda: blocks(cluster.pki("ca.crt"))[1:] and
+                      blocks(cluster.pki("ca.crt")))
+    restore_backup(cluster, "--to", target)
+    expect(blocks(cluster.pki("ca.crt")) == bundle, "the first CA stays retired")
+    wait_for("its certificate is refused", lambda: cluster.accepts(6443, retired) is False)
+    expect(is_accepted(cluster, bob), "a certificate of the second CA works")
+
+
 def server_ids(cluster):
     def join(number):
         cluster.start(number, "--join", cluster.run(1, "member", "add").stdout.strip())
@@ -149,7 +262,8 @@ def server_ids(cluster):
 
 def main():
     server_group.enter()
-    cases = new_ca, redaction_and_two_rotations, server_ids
+    cases = (new_ca, redaction_and_two_rotations, later_withdrawals, later_damage,
+             later_ca_rotations, server_ids)
     for case in selection.chosen(cases, sys.argv[2:]):
         print(case.__name__, flush=True)
         with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:

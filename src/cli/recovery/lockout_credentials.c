@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Carries forward what withdrew a credential after the restored point: revocations, the use or
+ * deletion of tokens, and key rotations. Revisions grow across timelines, so they show whether an
+ * object of the later state was written after that point.
+ */
+#include "cli/recovery/lockout_impl.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "api/encryption/seal_keys.h"
+#include "api/identity/account_keys.h"
+#include "api/identity/revocation.h"
+#include "base/auto.h"
+#include "base/text.h"
+#include "base/try.h"
+#include "schema/builtin.h"
+#include "schema/field/field.h"
+#include "server/ca_rotation.h"
+#include "server/join_record.h"
+#include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "state/view_resource.h"
+
+enum { NOTE_SIZE = 512, SCRATCH_MAX = 64 << 20 };
+
+struct carrying {
+    struct lockout *lockout;
+    const struct view *view;
+    const struct lockout_later *later;
+    unsigned revocations, join_tokens;
+    const struct object *data_key; /* The newest one of the later state. */
+};
+
+typedef enum err (*carry_fn)(
+    struct carrying *carrying, struct object_key key, const struct object *object);
+
+__attribute__((format(printf, 2, 3))) static enum err note(
+    const struct carrying *carrying, const char *format, ...)
+{
+    struct buffer *notes = carrying->lockout->options->notes;
+    char line[NOTE_SIZE];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(line, sizeof line, format, arguments);
+    va_end(arguments);
+    TRY(buffer_append(notes, line, strlen(line)));
+    return buffer_append(notes, "\n", 1);
+}
+
+static enum err visit(struct carrying *carrying, const struct view *view, const char *group,
+    const char *resource, carry_fn on_object)
+{
+    const struct object *object;
+    struct object_key key;
+    struct view_list list;
+
+    TRY(view_list_resource(
+        &list, view, bytes_of_string(group), bytes_of_string(resource), VIEW_ALL_NAMESPACES));
+    while ((object = view_list_next(&list)) != NULL) {
+        TRY(object_key_decode(object_key_encoded(object), &key));
+        TRY(on_object(carrying, key, object));
+    }
+    return ERR_OK;
+}
+
+/* The later version of an object, if it was written after the restored point and differs. */
+static const struct object *find_change(const struct carrying *carrying, struct object_key key)
+{
+    const struct object *restored = view_get(carrying->view, &key);
+    const struct object *later = view_get(carrying->later->view, &key);
+
+    if (later == NULL || object_revision(later) <= view_stat(carrying->view)->revision ||
+        (restored != NULL && bytes_are_equal(object_body(restored), object_body(later)))) {
+        return NULL;
+    }
+    return later;
+}
+
+static enum err copy(struct carrying *carrying, struct object_key key, const struct object *later)
+{
+    return lockout_add(carrying->lockout, key, object_body(later), object_uid(later));
+}
+
+/* The same object in the later state, unless it is deleted there. */
+static const struct object *find_survivor(
+    const struct carrying *carrying, struct object_key key, const struct object *object)
+{
+    const struct object *later = view_get(carrying->later->view, &key);
+
+    if (later == NULL || memcmp(object_uid(later), object_uid(object), OBJECT_UID_SIZE) != 0 ||
+        object_peek_has(later, "metadata", "deletionTimestamp")) {
+        return NULL;
+    }
+    return later;
+}
+
+/* -- Tokens ------------------------------------------------------------------------------------ */
+
+/* Without the complete later state, any token may have been used or deleted. */
+static enum err carry_join_token(
+    struct carrying *carrying, struct object_key key, const struct object *token)
+{
+    const struct object *later;
+
+    if (!carrying->later->is_complete || find_survivor(carrying, key, token) == NULL) {
+        carrying->join_tokens++;
+        return lockout_add(carrying->lockout, key, bytes_of(NULL, 0), NULL);
+    }
+    later = find_change(carrying, key); /* It has fewer uses left. */
+    return later != NULL ? copy(carrying, key, later) : ERR_OK;
+}
+
+/* The token in base64; empty if it cannot be decrypted, which makes it invalid too. */
+static enum err read_token(const struct carrying *carrying, const struct view *view,
+    const struct object *object, struct arena *arena, struct bytes *out_token)
+{
+    const struct secret_decrypter decrypter = seal_keys_decrypter(carrying->later->roots);
+    struct doc secret;
+    enum err err;
+
+    TRY(object_doc_of(object, builtin_kind(KIND_SECRET), 0, arena, &secret));
+    err = decrypter.open(decrypter.data, view, object_uid(object), arena, &secret);
+    *out_token = tree_text(err == ERR_OK ? GET(&secret, Secret.data) : NULL, "token");
+    return err == ERR_NO_MEMORY ? err : ERR_OK;
+}
+
+/* The API accepts a token only while its Secret holds it. The leader fills in the missing CA
+ * (server/rotation/ca_copies.h), and that write issues a new token. */
+static enum err remove_token(
+    struct carrying *carrying, struct object_key key, const struct object *object)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    struct tree tree = {.arena = &arena};
+    struct doc secret, data;
+
+    TRY(object_doc_of(object, builtin_kind(KIND_SECRET), 0, &arena, &secret));
+    data = tree_shallow(&tree, GET(&secret, Secret.data));
+    (void)doc_object_remove(&data, bytes_of_string("token"));
+    (void)doc_object_remove(&data, bytes_of_string("ca.crt"));
+    SET_FIELD(&tree, &secret, Secret.data, data);
+    TRY(tree.err);
+    TRY(object_doc_pack(&secret, &arena, &body));
+    TRY(lockout_add(carrying->lockout, key, buffer_bytes(&body), NULL));
+    return note(carrying, "secret/%.*s -n %.*s %s, because its token was withdrawn later",
+        TEXT_OF(key.name), TEXT_OF(key.namespace),
+        GET_BOOL(&secret, Secret.immutable) ? "is immutable and must be created again"
+                                            : "gets a new token");
+}
+
+static enum err carry_secret(
+    struct carrying *carrying, struct object_key key, const struct object *secret)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
+    const struct object *later;
+    struct pack_reader reader;
+    struct bytes type, token, later_token;
+
+    pack_reader_init(&reader, object_peek_value(secret, "type", NULL));
+    type = pack_read_str(&reader, OBJECT_BODY_MAX);
+    if (text_is(type, "bootstrap.kubernetes.io/token") && text_is(key.namespace, "kube-system")) {
+        return carry_join_token(carrying, key, secret);
+    }
+    if (!text_is(type, SECRET_OF_ACCOUNT) || carrying->later->view == NULL ||
+        view_stat(carrying->later->view)->revision <= view_stat(carrying->view)->revision ||
+        !object_peek_has(secret, "data", "token")) {
+        return ERR_OK;
+    }
+    later = find_survivor(carrying, key, secret);
+    if (later == NULL) {
+        return remove_token(carrying, key, secret);
+    }
+    TRY(read_token(carrying, carrying->view, secret, &arena, &token));
+    TRY(read_token(carrying, carrying->later->view, later, &arena, &later_token));
+    return bytes_are_equal(token, later_token) ? ERR_OK : remove_token(carrying, key, secret);
+}
+
+/* -- Revocations and keys ---------------------------------------------------------------------- */
+
+static enum err carry_revocation(
+    struct carrying *carrying, struct object_key key, const struct object *later)
+{
+    if ((view_get(carrying->view, &key) != NULL && find_change(carrying, key) == NULL) ||
+        (text_begins(key.name, "server-") && lockout_has(carrying->lockout, &key))) {
+        return ERR_OK;
+    }
+    carrying->revocations++;
+    return copy(carrying, key, later);
+}
+
+static enum err find_data_key(
+    struct carrying *carrying, struct object_key key, const struct object *later)
+{
+    (void)key;
+    if (carrying->data_key == NULL ||
+        object_created_revision(later) > object_created_revision(carrying->data_key)) {
+        carrying->data_key = later;
+    }
+    return ERR_OK;
+}
+
+/* The key becomes the newest one, so the leader encrypts all objects with it again. */
+static enum err carry_data_key(struct carrying *carrying)
+{
+    struct object_key key;
+
+    TRY(visit(carrying, carrying->later->view, SEAL_KEYS_GROUP, SEAL_KEYS_RESOURCE, find_data_key));
+    if (carrying->data_key == NULL) {
+        return ERR_OK;
+    }
+    TRY(object_key_decode(object_key_encoded(carrying->data_key), &key));
+    if (find_change(carrying, key) == NULL) {
+        return ERR_OK;
+    }
+    TRY(copy(carrying, key, carrying->data_key));
+    return note(carrying, "kept the later encryption key %.*s", TEXT_OF(key.name));
+}
+
+static enum err carry_signing_keys(struct carrying *carrying)
+{
+    const struct object *later = find_change(carrying, account_keys_object_key());
+
+    if (later == NULL) {
+        return ERR_OK;
+    }
+    TRY(copy(carrying, account_keys_object_key(), later));
+    return note(carrying, "kept the later signing keys of service account tokens");
+}
+
+/* A server follows the steps in order. Only the last step of a rotation retires a CA. */
+static enum err carry_ca_rotation(struct carrying *carrying)
+{
+    const struct object *later = find_change(carrying, ca_rotation_key());
+
+    if (later == NULL) {
+        return ERR_OK;
+    }
+    if (carrying->later->ended_rotation.size > 0) {
+        TRY(lockout_add(carrying->lockout, ca_rotation_key(), carrying->later->ended_rotation,
+            object_uid(later)));
+    }
+    TRY(copy(carrying, ca_rotation_key(), later));
+    return note(carrying, "kept the later steps of CA rotation");
+}
+
+enum err lockout_add_credentials(struct lockout *lockout)
+{
+    const struct lockout_later *later = lockout->options->later;
+    const struct view *view = lockout->options->view;
+    struct carrying carrying = {.lockout = lockout, .view = view, .later = later};
+
+    if (later->view != NULL) {
+        TRY(visit(&carrying, later->view, JOIN_RECORD_GROUP, "revocations", carry_revocation));
+        TRY(carry_signing_keys(&carrying));
+        TRY(carry_data_key(&carrying));
+        TRY(carry_ca_rotation(&carrying));
+    }
+    TRY(visit(&carrying, view, JOIN_RECORD_GROUP, JOIN_RECORD_TOKENS, carry_join_token));
+    TRY(visit(&carrying, view, JOIN_RECORD_GROUP, JOIN_RECORD_NODE_TOKENS, carry_join_token));
+    TRY(visit(&carrying, view, "", "secrets", carry_secret));
+    if (carrying.revocations > 0) {
+        TRY(note(&carrying, "kept later revocations: %u", carrying.revocations));
+    }
+    if (carrying.join_tokens > 0) {
+        TRY(note(&carrying, "deleted join tokens that %s used or deleted later: %u",
+            later->is_complete ? "were" : "may have been", carrying.join_tokens));
+    }
+    return ERR_OK;
+}
