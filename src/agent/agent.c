@@ -279,6 +279,7 @@ static void begin(struct agent *agent)
     uint32_t cursor = 0;
 
     agent_isolation_begin(agent);
+    agent_workers_stop_found(agent);
     if (agent->has_begun || !orphans_are_listed(agent->found_orphans) || !agent->is_network_ready ||
         agent->pods == NULL || !reflector_is_synced(agent->pods) ||
         !cluster_dns_is_known(agent->names) || agent->is_displaced) {
@@ -560,6 +561,8 @@ static enum err create_parts(struct agent *agent)
         .incarnation = options->incarnation,
         .on_volumes_told = on_volumes_told,
         .volumes_data = agent,
+        .on_replaced = agent_workers_set_replaced,
+        .replaced_data = agent,
         .on_registered = options->on_registered,
         .data = options->data};
     enum err err = event_recorder_create(

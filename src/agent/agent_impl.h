@@ -99,6 +99,7 @@ struct agent {
     bool are_routes_due;
     bool are_nodes_due;                 /* The Service proxy has not received the latest routes. */
     bool is_displaced;                  /* Another machine has the Node, and so its pods. */
+    bool is_replaced;                   /* The API says so, and refuses this agent. */
     bool has_begun;                     /* The agent has started to manage pods. */
     char unready[AGENT_TEXT_MAX];       /* The last reason why the network is not ready. */
     char pod_cidrs[64];                 /* In the format of network.h. */
@@ -110,6 +111,12 @@ void agent_workers_add(struct agent *agent, const struct doc *pod, bool is_adopt
 
 /* Remove all pods from this machine when it is displaced, and restart the agent when that ends. */
 void agent_workers_set_displaced(struct agent *agent, bool is_displaced);
+
+/* Stop all pods, because another machine has joined under the node's name. `data` is the agent. */
+void agent_workers_set_replaced(void *data);
+
+/* If the agent was displaced before it began, stop the containers whose pods are gone. */
+void agent_workers_stop_found(struct agent *agent);
 
 /* The pods of an earlier machine with this name still list addresses. Those are given out last. */
 void agent_workers_avoid_addresses(struct agent *agent);

@@ -52,6 +52,39 @@ void agent_workers_set_displaced(struct agent *agent, bool is_displaced)
     if (!is_displaced && agent->options.on_outdated != NULL) {
         agent->options.on_outdated(agent->options.data);
     }
+    agent_workers_stop_found(agent);
+}
+
+void agent_workers_set_replaced(void *data)
+{
+    struct agent *agent = data;
+
+    agent->is_replaced = true;
+    agent_workers_set_displaced(agent, true);
+    agent_workers_stop_found(agent);
+}
+
+static bool may_be_own(void *data, const char *pod_uid)
+{
+    const struct agent *agent = data;
+    const struct doc *pod;
+    struct bytes key;
+
+    for (uint32_t cursor = 0;
+         !agent->is_replaced && reflector_next(agent->pods, &cursor, &key, &pod);) {
+        if (TEXT_IS(pod, Pod.metadata.uid, pod_uid)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void agent_workers_stop_found(struct agent *agent)
+{
+    if (agent->is_displaced && !agent->has_begun && orphans_are_listed(agent->found_orphans) &&
+        (agent->is_replaced || (agent->pods != NULL && reflector_is_synced(agent->pods)))) {
+        orphans_clean(agent->found_orphans, may_be_own, agent);
+    }
 }
 
 void agent_workers_avoid_addresses(struct agent *agent)

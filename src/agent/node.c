@@ -12,6 +12,7 @@
 #include "base/trace.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
+#include "security/node_revocation.h"
 
 enum { KNOWN_MAX = 64 << 20, QUIET_CONFLICTS_MAX = 5 };
 enum { RETRY_MS = 1000, WORK_MAX = 1 << 20, UID_MAX = 40, TEXT_MAX = 256, TARGET_MAX = 400 };
@@ -27,6 +28,7 @@ struct node {
     uint64_t incarnation; /* Of the cluster when the Node was last seen. */
     bool is_registered;
     bool is_displaced; /* Another machine has the Node. */
+    bool is_replaced;  /* It has joined, which has revoked our certificate. */
     bool is_ready;
     bool is_shutting_down, releases_pods;
     bool is_decided;    /* node_set_ready() was called. */
@@ -146,7 +148,7 @@ static bool check_displaced(struct node *node, const struct doc *doc)
     struct node_doc_facts facts;
     char text[2 * TEXT_MAX];
 
-    if (was_displaced && !may_create(node)) {
+    if (node->is_replaced || (was_displaced && !may_create(node))) {
         return true;
     }
     fill_facts(node, &facts);
@@ -172,6 +174,25 @@ static bool check_displaced(struct node *node, const struct doc *doc)
     return true;
 }
 
+static bool check_replaced(struct node *node, const struct api_outcome *outcome)
+{
+    if (node->is_replaced || outcome->result != ERR_UNAUTHORIZED ||
+        !text_is(tree_text(outcome->doc, "reason"), NODE_REVOCATION_REASON)) {
+        return node->is_replaced;
+    }
+    trace(TRACE_WARNING, "agent",
+        "another machine has joined as node %s, so this agent stops its pods: shut this machine "
+        "down, or join it under another name",
+        node->options.name);
+    node->is_replaced = node->is_displaced = true;
+    node->is_registered = false;
+    set_known(node, NULL);
+    if (node->options.on_replaced != NULL) {
+        node->options.on_replaced(node->options.replaced_data);
+    }
+    return true;
+}
+
 /* -- Status ------------------------------------------------------------------------------------ */
 
 static void get_node(struct node *node);
@@ -181,6 +202,9 @@ static void on_status_sent(void *data, const struct api_outcome *outcome)
     struct node *node = data;
 
     node->status_request = NULL;
+    if (check_replaced(node, outcome)) {
+        return;
+    }
     if (outcome->result == ERR_NOT_FOUND) { /* Deleted before a watch knew of it. */
         note_deletion(node);
         return;
@@ -285,6 +309,9 @@ static void on_renewed(void *data, const struct api_outcome *outcome)
     struct node *node = data;
 
     node->renew_request = NULL;
+    if (check_replaced(node, outcome)) {
+        return;
+    }
     if (outcome->result == ERR_NOT_FOUND) {
         make_lease(node);
     } else if (outcome->result != ERR_OK) {
@@ -366,6 +393,9 @@ static void on_known(void *data, const struct api_outcome *outcome)
     struct bytes uid = tree_text(doc_lookup(outcome->doc, "metadata"), "uid");
 
     node->register_request = NULL;
+    if (check_replaced(node, outcome)) {
+        return;
+    }
     if (outcome->result == ERR_NOT_FOUND) {
         note_deletion(node);
         return;

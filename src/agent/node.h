@@ -45,6 +45,10 @@ struct node_options {
      * are. */
     bool (*on_volumes_told)(void *volumes_data, struct tree *tree, struct doc *out_status);
     void *volumes_data;
+    /* The API has refused the certificate, because another machine has joined under the name. The
+     * node is then displaced for good. May be NULL. */
+    void (*on_replaced)(void *replaced_data);
+    void *replaced_data;
     void (*on_registered)(void *data); /* The API knows the node; NULL: nobody wants to know. */
     void *data;
 };

@@ -30,8 +30,8 @@
 static bool refuse(struct exchange *exchange, struct bytes reason)
 {
     core_count_stranger(exchange->shared->core);
-    exchange_fail(
-        exchange, failure_make(&exchange->arena, 401, "Unauthorized", "%.*s", TEXT_OF(reason)));
+    exchange_fail(exchange,
+        failure_make(&exchange->arena, 401, revocation_reason(reason), "%.*s", TEXT_OF(reason)));
     return false;
 }
 

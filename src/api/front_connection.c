@@ -615,14 +615,14 @@ static void advance(struct front_connection *connection)
 
 /* -- Receiving --------------------------------------------------------------------------------- */
 
-static bool is_revoked(const struct front_connection *connection)
+static const char *find_revocation(const struct front_connection *connection)
 {
     struct pki_identity identity;
 
-    return revocation_has_identity(
-               connection->front->shared.window.view, identity_of(connection, &identity)) ||
-           (connection->line.tls != NULL &&
-               retired_peer_is(connection->line.tls, connection->front->tls));
+    return revocation_find_refusal(connection->front->shared.window.view,
+        identity_of(connection, &identity),
+        connection->line.tls != NULL &&
+            retired_peer_is(connection->line.tls, connection->front->tls));
 }
 
 static void identify(struct front_connection *connection)
@@ -633,16 +633,15 @@ static void identify(struct front_connection *connection)
     if (tls != NULL) {
         tls_session_pack_peer(tls);
     }
-    if (is_revoked(connection)) {
-        connection->refusal = "Unauthorized";
-    } else if (tls != NULL && tls_session_refusal(tls)->code != ERR_OK) {
+    connection->refusal = find_revocation(connection);
+    if (connection->refusal == NULL && tls != NULL && tls_session_refusal(tls)->code != ERR_OK) {
         connection->refusal = tls_session_refusal(tls)->text;
     }
 }
 
 void front_connection_review(struct front_connection *connection)
 {
-    if ((connection->is_identified && is_revoked(connection)) ||
+    if ((connection->is_identified && find_revocation(connection) != NULL) ||
         (connection->exchange != NULL && exchange_is_revoked(connection->exchange))) {
         close_now(connection);
     } else if (connection->phase == STREAMS) {

@@ -16,14 +16,13 @@
 #include "security/adopt/key_bundle.h"
 #include "security/kubelet/node_certificate.h"
 #include "security/kubelet/request_names.h"
+#include "security/node_revocation.h"
 #include "server/data_dir.h"
 
 #define HOUR_MS (UINT64_C(3600) * 1000)
 #define DAY_MS (24 * HOUR_MS)
 #define YEAR_MS (366 * DAY_MS)
 #define NODE_PREFIX "system:node:"
-#define BACKDATED_MS HOUR_MS /* For clocks that are a little behind; */
-#define BACKDATED_PART 24    /* less of what lives shorter than a day. */
 
 void authority_name_cluster(const uint8_t cluster_id[16], char out[PKI_CLUSTER_ID_MAX + 1])
 {
@@ -96,7 +95,8 @@ static void init_profile(struct env *env, const struct authority *authority, uin
     uint64_t now_ms = env_wall_ms(env);
 
     *profile = (struct pki_profile){.cluster_id = authority->cluster_name,
-        .not_before_ms = now_ms - smaller(BACKDATED_MS, life_ms / BACKDATED_PART),
+        .not_before_ms =
+            now_ms - smaller(CERTIFICATE_BACKDATED_MS, life_ms / CERTIFICATE_BACKDATED_PART),
         .not_after_ms = now_ms + life_ms};
     env_random(env, profile->serial, sizeof profile->serial);
 }
@@ -331,8 +331,20 @@ static bool is_node_name(const char *name)
            name[0] != '.' && name[size - 1] != '-' && name[size - 1] != '.';
 }
 
+/* Backdate less, so that neither the same second nor a slow clock makes the certificate revoked. */
+static void start_after(struct pki_profile *profile, uint64_t revoked_s)
+{
+    uint64_t issued_s;
+
+    while ((issued_s = node_revocation_issued_s(profile->not_before_ms, profile->not_after_ms)) <=
+           revoked_s) {
+        profile->not_before_ms += (revoked_s + 1 - issued_s) * 1000;
+    }
+}
+
 enum err authority_sign_node(struct env *env, const struct authority *authority, const char *name,
-    const char *address, struct bytes request, struct buffer *out_certificate, struct error *error)
+    const char *address, uint64_t revoked_s, struct bytes request, struct buffer *out_certificate,
+    struct error *error)
 {
     static const char *const names[] = {NODE_CERTIFICATE_NAME, NULL};
     const char *const addresses[] = {address, NULL};
@@ -351,6 +363,7 @@ enum err authority_sign_node(struct env *env, const struct authority *authority,
     if (err != ERR_OK) {
         return err;
     }
+    start_after(&profile, revoked_s);
     snprintf(common_name, sizeof common_name, NODE_PREFIX "%s", name);
     profile.dns_names = names;
     profile.ip_addresses = addresses;

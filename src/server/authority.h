@@ -76,10 +76,11 @@ MUST_USE enum err authority_sign_server(struct env *env, const struct authority 
 
 /* For the agent of a node that keeps its key to itself: it may ask and serve as
  * `system:node:<name>` of `system:nodes`, by which servers know it. Its other names are
- * NODE_CERTIFICATE_NAME and `address`, which may be NULL. ERR_INVALID: the name. */
+ * NODE_CERTIFICATE_NAME and `address`, which may be NULL. It counts as issued after
+ * `revoked_s` (revocation_node_s()). ERR_INVALID: the name. */
 MUST_USE enum err authority_sign_node(struct env *env, const struct authority *authority,
-    const char *name, const char *address, struct bytes request, struct buffer *out_certificate,
-    struct error *error);
+    const char *name, const char *address, uint64_t revoked_s, struct bytes request,
+    struct buffer *out_certificate, struct error *error);
 
 /* For a client of the API, with the names and organizations of `subject`. */
 MUST_USE enum err authority_sign_client(struct env *env, const struct authority *authority,

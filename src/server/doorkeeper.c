@@ -10,6 +10,7 @@
 #include "base/env_address.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "log/client.h"
 #include "security/credential.h"
 #include "server/join_record.h"
@@ -208,8 +209,8 @@ static void let_node_in(struct asking *asking)
     buffer_init(&addresses, PEERS_MAX * ENV_ADDRESS_MAX);
     buffer_init(&payload, REPLY_MAX);
     err = authority_sign_node(asking->doorkeeper->options.env, authority, asking->node,
-        address_claim_check(&claim, view, address), buffer_bytes(&asking->request), &certificate,
-        &error);
+        address_claim_check(&claim, view, address), revocation_node_s(view, asking->node),
+        buffer_bytes(&asking->request), &certificate, &error);
     if (err != ERR_OK) {
         finish_err(asking, err, error.text);
         return;
@@ -319,6 +320,28 @@ static enum err keep_token(
     return err;
 }
 
+/* Encode the use of the token, and revoke the certificates that were issued for the node's name. */
+static enum err encode_node_join(const struct asking *asking, const struct operation *token_use,
+    const uint8_t claim[JOIN_RECORD_CLAIM_SIZE], struct buffer *out_body)
+{
+    const struct doorkeeper_options *options = &asking->doorkeeper->options;
+    AUTO(view_release) struct view *view = state_view(state_machine_state(options->machine));
+    AUTO(arena_deinit) struct arena arena = {.size_max = BODY_MAX};
+    struct operation operations[2] = {*token_use};
+    char request_id[JOIN_RECORD_CLAIM_SIZE + 1] = "";
+    uint8_t uid[OBJECT_UID_SIZE];
+
+    text_write_hex(bytes_of(claim, JOIN_RECORD_CLAIM_SIZE / 2), request_id);
+    TRY(revocation_of_join(
+        view, asking->node, request_id, env_wall_ms(options->env), &arena, &operations[1]));
+    if (operations[1].uid == NULL) {
+        env_random(options->env, uid, sizeof uid);
+        operations[1].uid = uid;
+    }
+    return join_record_encode_body(
+        options->env, operations, operations[1].payload.size > 0 ? 2 : 1, out_body);
+}
+
 static enum err encode_taking(
     struct asking *asking, const struct object *token, struct buffer *out_body)
 {
@@ -357,7 +380,7 @@ static enum err encode_taking(
         return join_record_encode_body(env, operations, 2, out_body);
     }
     err = keep_token(token, &operations[0], &rest);
-    return err == ERR_OK ? join_record_encode_body(env, operations, 1, out_body) : err;
+    return err == ERR_OK ? encode_node_join(asking, &operations[0], claim, out_body) : err;
 }
 
 static enum err judge_node(

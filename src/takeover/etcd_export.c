@@ -6,6 +6,7 @@
 #include "controllers/lookup.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "security/node_revocation.h"
 #include "security/pki.h"
 #include "state/object_custom.h"
 #include "state/object_doc.h"
@@ -190,7 +191,8 @@ static void report_own(struct findings *findings, const struct object *object)
 {
     struct object_key key = lookup_key(object);
 
-    if (text_is(key.resource, "revocations") && !text_begins(key.name, "server-")) {
+    if (text_is(key.resource, "revocations") && !text_begins(key.name, "server-") &&
+        !text_begins(key.name, NODE_REVOCATION_PREFIX)) {
         findings_add(findings, FINDING_LOSS, "%s: kube-apiserver accepts revoked certificates",
             findings_name(findings, object));
     } else if (text_is(key.resource, "signingkeys")) {

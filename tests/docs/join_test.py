@@ -1,17 +1,21 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """reckon join succeeds only if the cluster has confirmed it, and brings back a node that is locked
-out, with its data.
+out, with its data. A machine whose name another has taken is locked out, and stops its pods.
 
     join_test.py RECKON
 """
 
 import concurrent.futures
+import contextlib
+import pathlib
 import sys
 import tempfile
 
 from tests.docs import blocks, hosts
 from tests.docs.setup_test import AVAILABILITY, expect_refusal
+from tests.e2e.host import workload
+from tests.support.polling import wait_for
 
 CERTIFICATE = "/var/lib/reckon/agent/pki/node.crt"
 VOLUME = "/var/lib/reckon/agent/persistent/pvc-1"
@@ -102,6 +106,43 @@ def a_node_without_the_api_has_not_joined(server, new):
     server.run(KUBECTL + "get node " + new.name)
 
 
+def is_sleeping(seconds):
+    """Whether a process runs this command. The test has its own PID namespace."""
+    for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        with contextlib.suppress(OSError):
+            if path.read_bytes() == b"sleep\0%d\0" % seconds:
+                return True
+    return False
+
+
+def a_replaced_machine_stops_its_pods(server, first, second, image):
+    def start_pod(host, seconds):
+        host.run("reckon image import " + image)
+        server.path("/root/pod.json").write_text(workload.as_list(workload.pod(
+            "p%d" % seconds, "exec sleep %d" % seconds, nodeName=first.name,
+            terminationGracePeriodSeconds=1)))
+        server.run(KUBECTL + "create --validate=false -f /root/pod.json")
+        wait_for("the pod runs", lambda: is_sleeping(seconds))
+
+    def expect_replaced(host, seconds):
+        wait_for("the former machine stops its container", lambda: not is_sleeping(seconds))
+        expect_refusal(host, "reckon doctor", 1, "locked out.*another machine has joined")
+
+    start_pod(first, 4711)
+    first.run("systemctl stop reckon-agent")
+    server.run(KUBECTL + "delete node " + first.name)
+    server.run(KUBECTL + "delete pod p4711 --force")
+    second.run("reckon join --name %s %s" % (first.name, token(server)))
+    assert is_sleeping(4711)
+    first.run("systemctl start reckon-agent >/dev/null 2>&1 &")
+    expect_replaced(first, 4711)
+
+    # Now the former machine's agent is running.
+    start_pod(second, 4712)
+    first.run("reckon join " + token(server, "--node " + first.name))
+    expect_replaced(second, 4712)
+
+
 def main():
     hosts.enter()
     with tempfile.TemporaryDirectory(prefix="reckon-docs-") as folder, \
@@ -114,6 +155,8 @@ def main():
                          pool.submit(an_unreachable_server_has_not_joined, other, second),
                          pool.submit(a_node_without_the_api_has_not_joined, other, cut_off)]:
                 case.result()
+        a_replaced_machine_stops_its_pods(first, node, network.add(),
+                                          workload.write_image(folder))
         a_server_from_before_a_restore_is_refused(first, network.add())
 
 

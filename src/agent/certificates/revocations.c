@@ -7,6 +7,7 @@
 #include "api/client/reflector.h"
 #include "base/text.h"
 #include "security/credential.h"
+#include "security/node_revocation.h"
 
 struct revocations {
     struct reflector *reflector;
@@ -33,6 +34,7 @@ enum err revocations_create(struct env *env, struct api_client *client,
     struct reflector_options options = {.env = env,
         .client = client,
         .path = "/apis/reckon.dev/v1/revocations",
+        .query = "labelSelector=%21" NODE_REVOCATION_LABEL, /* Only the API checks these. */
         .hooks = &hooks,
         .data = revocations};
     enum err err;

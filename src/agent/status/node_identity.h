@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Decides whether a Node describes another machine than the agent's. A name can be reused while
- * the machine that had it is only cut off, and its certificate stays valid.
+ * the machine that had it is only cut off. Its certificate stays valid unless the new machine has
+ * used a join token.
  *
  * Thread   any: a pure function.
  */

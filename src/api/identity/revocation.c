@@ -10,14 +10,21 @@
 #include "base/timestamp.h"
 #include "base/try.h"
 #include "schema/field/field.h"
+#include "schema/moment.h"
+#include "schema/syntax.h"
+#include "security/node_revocation.h"
 #include "state/incarnation_key.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
 #include "state/view_resource.h"
 
 #define GROUP "reckon.dev"
 #define RESOURCE "revocations"
 
-enum { SCRATCH_MAX = 64 << 10 };
+#define REPLACED "another machine has joined under this node's name"
+#define NODE_USER "system:node:"
+
+enum { SCRATCH_MAX = 64 << 10, CLOCK_SKEW_S = 60 };
 
 struct object_key revocation_key(struct bytes id)
 {
@@ -115,7 +122,9 @@ bool revocation_is_among(const struct change_list *changes)
     return false;
 }
 
-enum err revocation_encode(uint64_t wall_ms, const char *reason, struct buffer *out_body)
+/* `labels` may be null. */
+static enum err encode(
+    uint64_t wall_ms, const char *reason, struct doc labels, struct buffer *out_body)
 {
     AUTO(arena_deinit) struct arena arena = {0};
     char now[TIMESTAMP_SIZE + 1];
@@ -126,10 +135,107 @@ enum err revocation_encode(uint64_t wall_ms, const char *reason, struct buffer *
     arena_init(&arena, SCRATCH_MAX);
     timestamp_write(wall_ms, now);
     SET_FIELD(&tree, &metadata, ObjectMeta.creationTimestamp, doc_text(now));
+    if (labels.type != DOC_NULL) {
+        SET_FIELD(&tree, &metadata, ObjectMeta.labels, labels);
+    }
     SET_FIELD(&tree, &object, Revocation.metadata, metadata);
     if (reason[0] != '\0') {
         SET_FIELD(&tree, &object, Revocation.reason, doc_text(reason));
     }
     TRY(tree.err);
     return object_doc_pack(&object, &arena, out_body);
+}
+
+enum err revocation_encode(uint64_t wall_ms, const char *reason, struct buffer *out_body)
+{
+    return encode(wall_ms, reason, doc_null(), out_body);
+}
+
+/* -- Nodes ------------------------------------------------------------------------------------- */
+
+static const struct object *find_node(const struct view *view, const char *node)
+{
+    char name[sizeof NODE_REVOCATION_PREFIX + PKI_TEXT_MAX];
+    struct object_key key;
+
+    snprintf(name, sizeof name, NODE_REVOCATION_PREFIX "%s", node);
+    key = revocation_key(bytes_of_string(name));
+    return view_get(view, &key);
+}
+
+uint64_t revocation_node_s(const struct view *view, const char *node)
+{
+    const struct object *object = find_node(view, node);
+    struct moment time;
+
+    if (object == NULL ||
+        moment_parse(object_peek_text(object, "metadata", "creationTimestamp"), &time) != ERR_OK) {
+        return 0;
+    }
+    return time.seconds > 0 ? (uint64_t)time.seconds : 0;
+}
+
+bool revocation_is_replaced(const struct view *view, const struct pki_identity *identity)
+{
+    uint64_t revoked_s;
+
+    if (identity == NULL || identity->role != PKI_ROLE_CLIENT ||
+        !text_begins(bytes_of_string(identity->common_name), NODE_USER)) {
+        return false;
+    }
+    revoked_s = revocation_node_s(view, identity->common_name + strlen(NODE_USER));
+    return revoked_s != 0 &&
+           node_revocation_issued_s(identity->not_before_ms, identity->not_after_ms) <= revoked_s;
+}
+
+/* An agent stops its pods if it is replaced. A node that rejoins on the same machine has one of the
+ * other reasons too, and keeps them. */
+const char *revocation_find_refusal(
+    const struct view *view, const struct pki_identity *identity, bool is_retired)
+{
+    if (is_retired || revocation_has_identity(view, identity)) {
+        return "Unauthorized";
+    }
+    return revocation_is_replaced(view, identity) ? REPLACED : NULL;
+}
+
+const char *revocation_reason(struct bytes message)
+{
+    return text_is(message, REPLACED) ? NODE_REVOCATION_REASON : "Unauthorized";
+}
+
+enum err revocation_of_join(const struct view *view, const char *node, const char *request_id,
+    uint64_t wall_ms, struct arena *arena, struct operation *out_operation)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = SCRATCH_MAX};
+    const struct object *before = find_node(view, node);
+    const uint64_t before_s = revocation_node_s(view, node), now_s = wall_ms / 1000;
+    /* The previous join's certificate counts as issued after `before_s`. */
+    const bool is_close = before_s >= now_s && before_s < now_s + CLOCK_SKEW_S;
+    struct operation operation = {.kind = OPERATION_PUT,
+        .key = revocation_key(text_format(arena, NODE_REVOCATION_PREFIX "%s", node)),
+        .uid = before != NULL ? object_uid(before) : NULL,
+        .is_expecting = true,
+        .expected_revision = before != NULL ? object_revision(before) : 0};
+    struct tree tree = {.arena = arena};
+    struct doc labels = doc_object();
+    struct bytes previous;
+
+    if (!syntax_is_right(SCHEMA_FORMAT_dns_subdomain, bytes_of_string(node)) ||
+        (before != NULL &&
+            object_peek_label(before, bytes_of_string(NODE_REVOCATION_LABEL), &previous) &&
+            text_is(previous, request_id))) {
+        *out_operation = operation;
+        return ERR_OK;
+    }
+    tree_set(&tree, &labels, NODE_REVOCATION_LABEL, doc_text(request_id));
+    TRY(tree.err);
+    TRY(encode(is_close ? (before_s + 1) * 1000 : wall_ms,
+        "certificates from before the node's last join", labels, &body));
+    operation.payload = bytes_of(arena_copy(arena, buffer_bytes(&body)), body.size);
+    if (operation.payload.base == NULL || operation.key.name.size == 0) {
+        return ERR_NO_MEMORY;
+    }
+    *out_operation = operation;
+    return ERR_OK;
 }

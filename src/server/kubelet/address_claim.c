@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "server/kubelet/address_claim.h"
 
+#include "api/identity/revocation.h"
 #include "api/kubelet/kubelet_endpoint.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -135,7 +136,7 @@ enum err address_claim_renew(struct env *env, const struct authority *authority,
     char storage[IP_TEXT_MAX];
     const char *address = address_claim_check(&claim, signing->view, storage);
 
-    TRY(authority_sign_node(
-        env, authority, signing->node, address, signing->request, out_certificate, error));
+    TRY(authority_sign_node(env, authority, signing->node, address,
+        revocation_node_s(signing->view, signing->node), signing->request, out_certificate, error));
     return buffer_append(out_certificate, authority->certificate.base, authority->certificate.size);
 }

@@ -115,7 +115,7 @@ static void a_node_is_no_server_to_strangers(void **cmocka_state)
     assert_int_equal(
         pki_request_create(buffer_bytes(&key), "anything", NULL, &request, NULL), ERR_OK);
     buffer_clear(&certificate);
-    assert_int_equal(authority_sign_node(world.env, &authority, "kubernetes.default.svc", NULL,
+    assert_int_equal(authority_sign_node(world.env, &authority, "kubernetes.default.svc", NULL, 0,
                          buffer_bytes(&request), &certificate, NULL),
         ERR_OK);
     assert_int_equal(pki_identity_read(buffer_bytes(&certificate), &identity, NULL), ERR_OK);
@@ -124,8 +124,8 @@ static void a_node_is_no_server_to_strangers(void **cmocka_state)
     x509 = read_x509(&certificate);
     assert_int_equal(X509_check_host(x509, "kubernetes.default.svc", 0, 0, NULL), 0);
     X509_free(x509);
-    assert_int_equal(authority_sign_node(world.env, &authority, "A", NULL, buffer_bytes(&request),
-                         &certificate, NULL),
+    assert_int_equal(authority_sign_node(world.env, &authority, "A", NULL, 0,
+                         buffer_bytes(&request), &certificate, NULL),
         ERR_INVALID);
     posix_world_deinit(&world);
 }
