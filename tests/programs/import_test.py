@@ -107,6 +107,9 @@ def fill_shop(source, side):
         side.ask("POST", path_of(kind, "shop"), one)
     side.ask("POST", path_of("Job", "shop"), named(
         "once", spec={"template": pod_template("succeeded", restartPolicy="Never")}))
+    side.ask("POST", "/apis/batch/v1/namespaces/shop/cronjobs", named("report", spec={
+        "schedule": "0 0 29 2 *", "jobTemplate": {"spec": {
+            "template": pod_template("succeeded", restartPolicy="Never")}}}))
     settle(side)
     for kind, one in kinds.items():
         container = dict(one["spec"]["template"]["spec"]["containers"][0], image="ready:2")
@@ -185,6 +188,9 @@ def check_dry_run(cluster, run):
     expect("persistentvolume/shop: claim data -n shop, 1Gi, hostPath /srv/shop" in said, "a volume")
     expect("0 cannot be imported" in said and "-n other" not in said, "only the namespace")
     expect(cluster.ask("GET", "/api/v1/namespaces/shop")[0] == 404, "a dry run creates nothing")
+    expect("cronjob/report -n shop: it runs in both clusters" in
+           run("-n", "shop", code=1, says="work would run in both clusters"), "a CronJob stops it")
+    expect(cluster.ask("GET", "/api/v1/namespaces/shop")[0] == 404, "nothing was imported")
     run("-n", "absent", code=1, says='no namespace "absent"')
 
 
@@ -210,9 +216,9 @@ def check_namespace(cluster, run, theirs, ours):
     for limit in (1, 2, 3):
         (folder / "written").write_text("")
         (folder / "limit").write_text(str(limit))
-        run("-n", "shop", code=1, says="run it again to continue")
+        run("-n", "shop", "--yes", code=1, says="run it again to continue")
     (folder / "limit").write_text("1000")
-    run("-n", "shop", says="Imported")
+    run("-n", "shop", "--yes", says="Imported")
     settle(ours)
     wanted, found = identities(theirs), identities(ours)
     for uid in {*wanted, *found}:

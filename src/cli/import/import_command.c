@@ -133,6 +133,7 @@ static void print_list(const char *title, const struct doc *lines)
 static void print_plan(const struct import_report *report, bool is_dry_run)
 {
     print_list("Cannot be imported", &report->refused);
+    print_list("Would start while the source still runs it", &report->duplicates);
     print_list("Would not run as in the source", &report->differences);
     print_list("Volumes whose data must be moved (imported with the reclaim policy Retain)",
         &report->volumes);
@@ -153,6 +154,12 @@ static enum err import(struct importing *importing)
     print_plan(&planned, importing->arguments->dry_run);
     if (importing->arguments->dry_run) {
         return ERR_OK;
+    }
+    if (planned.duplicates.count > 0 && !importing->arguments->yes) {
+        return error_set(&importing->error, ERR_INVALID,
+            "nothing was imported, because work would run in both clusters; stop it in the source "
+            "and move its data, or add --yes to start a second copy%s",
+            planned.refused.count > 0 ? " and leave out what cannot be imported" : "");
     }
     if (planned.refused.count > 0 && !importing->arguments->yes) {
         return error_set(&importing->error, ERR_INVALID,

@@ -4,6 +4,7 @@
 #include "agent/refused_field.h"
 #include "base/text.h"
 #include "cli/output/object_name.h"
+#include "schema/field/condition.h"
 #include "schema/history/history_field.h"
 #include "writer/import/import_writing.h"
 
@@ -184,10 +185,6 @@ static void report_kind(const struct reporter *reporter)
         report_difference(reporter, "it gets another external address");
     } else if (builtin == KIND_SECRET && TEXT_IS(doc, Secret.type, SECRET_OF_ACCOUNT)) {
         report_difference(reporter, "it gets a new token; the source's token is not valid here");
-    } else if (builtin == KIND_CRON_JOB && !GET_BOOL(spec, CronJobSpec.suspend)) {
-        report_difference(reporter, "it runs in both clusters until you suspend it in one");
-    } else if (builtin == KIND_JOB && GET_INT(doc, Job.status.active) > 0) {
-        report_difference(reporter, "it has not finished, and its running pods start over");
     } else if (builtin == KIND_API_SERVICE) {
         report_difference(reporter, "its API is unavailable until its Service has pods");
     } else if (builtin == KIND_MUTATING_WEBHOOK_CONFIGURATION ||
@@ -217,6 +214,74 @@ static void report_item(const struct reporter *reporter)
     }
     report_kind(reporter);
 }
+
+/* -- Work that would run twice ----------------------------------------------------------------- */
+
+static bool has_data(const struct import_item *item)
+{
+    FOR_EACH (volume, GET(import_item_pod_spec(item), PodSpec.volumes)) {
+        if (HAS(volume, Volume.persistentVolumeClaim) || HAS(volume, Volume.hostPath) ||
+            HAS(volume, Volume.ephemeral)) {
+            return true;
+        }
+    }
+    return item->builtin == KIND_STATEFUL_SET &&
+           GET_COUNT(&item->doc, StatefulSet.spec.volumeClaimTemplates) > 0;
+}
+
+static bool starts_pods(const struct import_item *item)
+{
+    const struct doc *doc = &item->doc, *replicas = GET(doc, Workload.spec.replicas);
+
+    switch (item->builtin) {
+    case KIND_POD:
+        return !TEXT_IS(doc, Pod.status.phase, "Succeeded") &&
+               !TEXT_IS(doc, Pod.status.phase, "Failed");
+    case KIND_CRON_JOB:
+        return !GET_BOOL(doc, CronJob.spec.suspend);
+    case KIND_JOB:
+        return !GET_BOOL(doc, Job.spec.suspend) && !condition_is_true(doc, "Complete") &&
+               !condition_is_true(doc, "Failed");
+    default:
+        return replicas == NULL || replicas->integer > 0;
+    }
+}
+
+/* What a second copy of the item would do; NULL if it is idle, or only serves. */
+static const char *find_duplicate(const struct import_item *item)
+{
+    if (!import_item_is(item, IMPORT_CREATED) || import_item_pod_spec(item) == NULL ||
+        !starts_pods(item)) {
+        return NULL;
+    }
+    if (item->builtin == KIND_CRON_JOB) {
+        return "it runs in both clusters; suspend it in the source";
+    }
+    if (item->builtin == KIND_JOB) {
+        return "it has not finished, and its pods start over; wait, or suspend it in the source";
+    }
+    return has_data(item) ? "it starts on its volumes while the source uses them; stop it there"
+                          : NULL;
+}
+
+/* A group's first line stands for its ReplicaSets, Jobs and pods too. */
+static void report_duplicates(struct import_plan *plan, struct import_report *report)
+{
+    const struct import_item *reported = NULL;
+
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct import_item *item = plan->order[i];
+        const char *text = item->group != reported ? find_duplicate(item) : NULL;
+
+        if (text != NULL) {
+            add_line(&(struct reporter){.plan = plan, .arena = plan->tree.arena, .item = item},
+                &report->duplicates, bytes_of_string(text));
+            reported = item->group;
+        }
+    }
+}
+
+/* -- The report -------------------------------------------------------------------------------- */
 
 /* The API has no code for this. The phrases are those of kube-apiserver, which we keep. */
 static bool is_out_of_range(struct bytes message)
@@ -253,6 +318,7 @@ void import_report_make(struct import_plan *plan, struct import_report *out_repo
 {
     struct import_report report = {.refused = doc_array(),
         .differences = doc_array(),
+        .duplicates = doc_array(),
         .volumes = doc_array(),
         .left_out = doc_array()};
     struct doc counts = doc_object();
@@ -280,5 +346,6 @@ void import_report_make(struct import_plan *plan, struct import_report *out_repo
             tree_format(&plan->tree, "%lld: %.*s", (long long)counts.members[i].value.integer,
                 TEXT_OF(doc_key(&counts.members[i]))));
     }
+    report_duplicates(plan, &report);
     *out_report = report;
 }

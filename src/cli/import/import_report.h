@@ -14,6 +14,7 @@
 struct import_report {
     struct doc refused;     /* Objects that cannot be imported. */
     struct doc differences; /* Objects that would not run as they do in the source. */
+    struct doc duplicates;  /* Work that would start while the source still does it. */
     struct doc volumes;     /* Data that has to be moved. */
     struct doc left_out;    /* The number of skipped objects for each reason. */
     uint32_t created, existing;

@@ -2,8 +2,10 @@
 #include "cli/import/import_report.h"
 
 #include "base/auto.h"
+#include "support/case_text.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
+#include "writer/import/import_writing.h"
 
 #define OBJECT(version, kind, name, metadata, rest)                                                \
     "{apiVersion: " version ", kind: " kind ", metadata: {name: " name ", uid: " name metadata     \
@@ -50,6 +52,54 @@ TEST(a_field_that_all_nodes_refuse_is_reported)
     import_report_make(&plan, &report);
     yaml_doc_assert(&report.differences, "['pod/pod -n shop: nodes refuse schedulingGroup: "
                                          "scheduling groups are not supported']");
+}
+
+TEST(only_work_that_would_run_twice_is_listed)
+{
+#define CLAIM "volumes: [{name: v, persistentVolumeClaim: {claimName: c}}]"
+    static const struct {
+        const char *version, *kind, *rest;
+        uint32_t count;
+    } rows[] = {
+        {"batch/v1", "CronJob", "spec: {jobTemplate: {spec: {template: {spec: {}}}}}", 1},
+        {"batch/v1", "CronJob",
+            "spec: {suspend: true, jobTemplate: {spec: {template: {spec: {}}}}}", 0},
+        {"batch/v1", "Job", "spec: {template: {spec: {}}}", 1},
+        {"batch/v1", "Job", "spec: {suspend: true, template: {spec: {}}}", 0},
+        {"batch/v1", "Job",
+            "spec: {template: {spec: {}}}, status: {conditions: [{type: Complete, status: "
+            "'True'}]}",
+            0},
+        {"batch/v1", "Job",
+            "spec: {template: {spec: {}}}, status: {conditions: [{type: Failed, status: 'True'}]}",
+            0},
+        {"apps/v1", "Deployment", "spec: {replicas: 2, template: {spec: {}}}", 0},
+        {"apps/v1", "Deployment", "spec: {replicas: 2, template: {spec: {" CLAIM "}}}", 1},
+        {"apps/v1", "Deployment", "spec: {replicas: 0, template: {spec: {" CLAIM "}}}", 0},
+        {"apps/v1", "StatefulSet", "spec: {template: {spec: {}}, volumeClaimTemplates: [{}]}", 1},
+        {"apps/v1", "DaemonSet", "spec: {template: {spec: {volumes: [{hostPath: {path: /a}}]}}}",
+            1},
+        {"v1", "Pod", "spec: {" CLAIM "}", 1},
+        {"v1", "Pod", "spec: {" CLAIM "}, status: {phase: Succeeded}", 0},
+        {"v1", "Pod", "spec: {" CLAIM "}, status: {phase: Failed}", 0},
+    };
+
+    FOR_ROWS (rows) {
+        AUTO(import_plan_deinit) struct import_plan plan = {0};
+        const struct doc *objects = yaml_doc(
+            "[{apiVersion: %s, kind: %s, metadata: {name: a, uid: a, namespace: shop}, %s}]",
+            rows[row].version, rows[row].kind, rows[row].rest);
+        struct import_report report;
+
+        ASSERT_ROW(
+            import_plan_init(&plan, objects, bytes_of(NULL, 0), seed, yaml_doc_arena()) == ERR_OK);
+        plan.order[0]->result = *yaml_doc("outcome: created");
+        import_report_make(&plan, &report);
+        ASSERT_ROW(report.duplicates.count == rows[row].count);
+        plan.order[0]->result = *yaml_doc("outcome: %s", IMPORT_EXISTS);
+        import_report_make(&plan, &report);
+        ASSERT_ROW(report.duplicates.count == 0);
+    }
 }
 
 static void assert_refusal(const char *result, const char *expected)
