@@ -618,10 +618,17 @@ static enum err make_certificate(const struct pki_authority *authority, EVP_PKEY
     if (err != ERR_OK) {
         return err;
     }
-    if (X509_check_ca(issuer) != 1 || X509_check_private_key(issuer, key) != 1) {
+    if (X509_check_ca(issuer) != 1) {
         ERR_clear_error();
-        return error_set(error, ERR_MALFORMED,
-            "the CA certificate is not allowed to sign or does not match the CA key");
+        return error_set(error, ERR_MALFORMED, "the CA certificate is not allowed to sign: %s",
+            X509_get_version(issuer) == X509_VERSION_1
+                ? "it has X.509 version 1; issue it again with the same key and subject, and with "
+                  "basicConstraints=CA:TRUE"
+                : "it needs basicConstraints=CA:TRUE, and keyCertSign if it has a keyUsage");
+    }
+    if (X509_check_private_key(issuer, key) != 1) {
+        ERR_clear_error();
+        return error_set(error, ERR_MALFORMED, "the CA certificate does not match the CA key");
     }
     x509 = X509_new();
     if (x509 == NULL) {

@@ -372,6 +372,17 @@ static void outputs_without_room_stay_as_they_were(void **cmocka_state)
     assert_int_equal(key.size, 0);
 }
 
+/* From openssl x509 -req -signkey. */
+static const char version_1_ca[] =
+    "-----BEGIN CERTIFICATE-----\n"
+    "MIIBHDCBwwIULAlWWALDh8RGVwSLbbxtIElLARUwCgYIKoZIzj0EAwIwETEPMA0G\n"
+    "A1UEAwwGb2xkLWNhMB4XDTI3MDEwNTE3MTIwM1oXDTM3MDEwMjE3MTIwM1owETEP\n"
+    "MA0GA1UEAwwGb2xkLWNhMFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEkpkobvIP\n"
+    "Y8RVvZ/+5zYNEXnAzSG/SDNTj7f2eT7xEJe9h6jQrk2CGTSw2OBqhZiirY4n6C5C\n"
+    "o47zGdOUvpnnyzAKBggqhkjOPQQDAgNIADBFAiEA+9PXNa2LEjE7P6ZoN+58xhlJ\n"
+    "zKbs5lTIen+O4WbgbYYCIHJWk21DUYR+HldaMPS6N5MsiZNLld+hGvm7M7fcjeii\n"
+    "-----END CERTIFICATE-----\n";
+
 static void an_authority_that_cannot_sign_is_named(void **cmocka_state)
 {
     AUTO(credentials_deinit) struct credentials holder = {0};
@@ -386,11 +397,15 @@ static void an_authority_that_cannot_sign_is_named(void **cmocka_state)
     issuer.key = buffer_bytes(&holder.key);
     assert_int_equal(
         pki_certificate_issue(&issuer, &profile, &certificate, &key, &error), ERR_MALFORMED);
+    assert_string_equal(error.text, "the CA certificate does not match the CA key");
     issuer.certificate = buffer_bytes(&holder.certificate);
     assert_int_equal(
         pki_certificate_issue(&issuer, &profile, &certificate, &key, &error), ERR_MALFORMED);
-    assert_string_equal(
-        error.text, "the CA certificate is not allowed to sign or does not match the CA key");
+    assert_non_null(strstr(error.text, "not allowed to sign: it needs basicConstraints=CA:TRUE"));
+    issuer.certificate = bytes_of_string(version_1_ca);
+    assert_int_equal(
+        pki_certificate_issue(&issuer, &profile, &certificate, &key, &error), ERR_MALFORMED);
+    assert_non_null(strstr(error.text, "it has X.509 version 1"));
     issuer.key = bytes_of_string("nonsense");
     assert_int_equal(
         pki_certificate_issue(&issuer, &profile, &certificate, &key, &error), ERR_MALFORMED);
