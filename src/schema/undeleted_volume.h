@@ -8,4 +8,8 @@
 
 #define UNDELETED_VOLUME_ANNOTATION "reckon.dev/undeleted-after-restore"
 
+/* A restore puts this on a PersistentVolume whose claim is being deleted. The claim may have been
+ * undeleted later, so the TrashedVolume gets the annotation above, and does not expire. */
+#define TERMINATING_VOLUME_ANNOTATION "reckon.dev/terminating-at-restore"
+
 #endif

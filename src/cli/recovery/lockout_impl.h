@@ -26,4 +26,7 @@ bool lockout_has(const struct lockout *lockout, const struct object_key *key);
 /* Add the changes that keep withdrawn credentials withdrawn (lockout_credentials.c). */
 MUST_USE enum err lockout_add_credentials(struct lockout *lockout);
 
+/* Mark the local volumes that are on their way to the trash (lockout_volumes.c). */
+MUST_USE enum err lockout_add_volumes(struct lockout *lockout);
+
 #endif
