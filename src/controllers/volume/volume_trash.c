@@ -48,11 +48,20 @@ static struct doc deleted_volume(
     return doc;
 }
 
+static void annotate(struct tree *tree, struct doc *volume, const char *key, const char *value)
+{
+    struct doc metadata = tree_shallow(tree, GET(volume, Object.metadata));
+
+    object_edit_set_entry(tree, &metadata, FIELD(ObjectMeta.annotations), key, doc_text(value));
+    SET_FIELD(tree, volume, Object.metadata, metadata);
+}
+
 enum err volume_trash_add(const struct reactor_input *input, struct reaction *reaction,
     const struct doc *volume, struct bytes node, int64_t retention_s)
 {
     struct tree tree = {.arena = input->arena};
     struct doc trashed = doc_object(), spec = doc_object();
+    struct doc annotations = tree_shallow(&tree, GET(volume, Object.metadata.annotations));
 
     SET_METADATA(
         &tree, &trashed, ObjectMeta.name, doc_string(GET_TEXT(volume, Object.metadata.name)));
@@ -60,22 +69,17 @@ enum err volume_trash_add(const struct reactor_input *input, struct reaction *re
     SET_FIELD(&tree, &spec, TrashedVolumeSpec.nodeName, doc_string(node));
     SET_OPTIONAL(&tree, &spec, TrashedVolumeSpec.volumeUID, GET(volume, Object.metadata.uid));
     SET_OPTIONAL(&tree, &spec, TrashedVolumeSpec.volumeLabels, GET(volume, Object.metadata.labels));
+    if (doc_object_remove(&annotations, bytes_of_string(TERMINATING_VOLUME_ANNOTATION))) {
+        annotate(&tree, &trashed, UNDELETED_VOLUME_ANNOTATION, "true");
+    }
     SET_OPTIONAL(&tree, &spec, TrashedVolumeSpec.volumeAnnotations,
-        GET(volume, Object.metadata.annotations));
+        annotations.count > 0 ? &annotations : NULL);
     SET_OPTIONAL(&tree, &spec, TrashedVolumeSpec.volume, GET(volume, PersistentVolume.spec));
     SET_FIELD(&tree, &trashed, TrashedVolume.spec, spec);
     set_remaining(&tree, &trashed, retention_s, input->now_ms);
     TRY(reaction_create(reaction, &tree, KIND_TRASHED_VOLUME, trashed));
     return reaction_update(
         reaction, &tree, KIND_PERSISTENT_VOLUME, deleted_volume(input, &tree, volume));
-}
-
-static void annotate(struct tree *tree, struct doc *volume, const char *key, const char *value)
-{
-    struct doc metadata = tree_shallow(tree, GET(volume, Object.metadata));
-
-    object_edit_set_entry(tree, &metadata, FIELD(ObjectMeta.annotations), key, doc_text(value));
-    SET_FIELD(tree, volume, Object.metadata, metadata);
 }
 
 void volume_trash_exempt(struct tree *tree, struct doc *volume)
@@ -136,6 +140,10 @@ static bool is_restored(const struct view *view, const struct doc *trashed)
 {
     struct moment created;
 
+    if (tree_text(GET(trashed, Object.metadata.annotations), UNDELETED_VOLUME_ANNOTATION).size >
+        0) {
+        return true;
+    }
     return moment_parse(GET_TEXT(trashed, Object.metadata.creationTimestamp), &created) == ERR_OK &&
            created.seconds < restored_s(view);
 }
@@ -249,7 +257,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_trash_reactor = {.name = "volume-trash-controller",
-    .version = 3,
+    .version = 4,
     .simulation = REACTOR_SKIPPED,
     .on_change = on_change,
     .react = react};

@@ -1,6 +1,6 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""What a restore does with revocations, key rotations, tokens and server IDs.
+"""What a restore does with revocations, key rotations, tokens, server IDs and the trash.
 
     restore_credentials_test.py RECKON [WORD]
 """
@@ -232,6 +232,42 @@ def later_ca_rotations(cluster):
     expect(is_accepted(cluster, bob), "a certificate of the second CA works")
 
 
+def terminating_claim(cluster):
+    def add(name):
+        spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": ""}
+        claim = cluster.must("POST", claims, {
+            "metadata": {"name": name, "finalizers": ["example.com/hold"]}, "spec": {
+                **spec, "volumeName": name, "resources": {"requests": {"storage": "1Gi"}}}})
+        metadata = {"name": name, "annotations": {"reckon.dev/trash-retention": "1h"}}
+        cluster.must("POST", "/api/v1/persistentvolumes", {"metadata": metadata, "spec": {
+            **spec, "capacity": {"storage": "1Gi"}, "persistentVolumeReclaimPolicy": "Delete",
+            "claimRef": {"namespace": "default", "name": name, "uid": claim["metadata"]["uid"]},
+            "local": {"path": "persistent/" + name}, "nodeAffinity": {"required": {
+                "nodeSelectorTerms": [{"matchExpressions": [
+                    {"key": "kubernetes.io/hostname", "operator": "In", "values": ["n"]}]}]}}}})
+
+    def expiring():
+        trash = cluster.must("GET", "/apis/reckon.dev/v1/trashedvolumes")["items"]
+        return {one["metadata"]["name"]: "expirationTimestamp" in one["status"] for one in trash}
+
+    claims = DEFAULT + "/persistentvolumeclaims"
+    cluster.begin(1)
+    cluster.must("POST", "/api/v1/nodes", {"metadata": {"name": "n"}})
+    add("before")
+    add("after")
+    cluster.must("DELETE", claims + "/before")
+    cluster.run(1, "snapshot", "save", cluster.folder + "/snapshot")
+    restore(cluster, "snapshot", "restore", cluster.folder + "/snapshot", "--encryption-keys",
+            cluster.folder + "/old/pki/ca.key")
+    cluster.must("DELETE", claims + "/after")
+    for name in "before", "after":
+        cluster.must("PATCH", claims + "/" + name, {"metadata": {"finalizers": None}})
+    wait_for("only the later deletion expires",
+             lambda: expiring() == {"before": False, "after": True})
+    report = cluster.run(1, "doctor", check=False).stdout
+    expect(re.findall(r"volume (\w+) .* is in the trash until", report) == ["before"], report)
+
+
 def server_ids(cluster):
     def join(number):
         cluster.start(number, "--join", cluster.run(1, "member", "add").stdout.strip())
@@ -263,7 +299,7 @@ def server_ids(cluster):
 def main():
     server_group.enter()
     cases = (new_ca, redaction_and_two_rotations, later_withdrawals, later_damage,
-             later_ca_rotations, server_ids)
+             later_ca_rotations, terminating_claim, server_ids)
     for case in selection.chosen(cases, sys.argv[2:]):
         print(case.__name__, flush=True)
         with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:
