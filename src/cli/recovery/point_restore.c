@@ -30,10 +30,6 @@
 
 #define DAY_MS (UINT64_C(24) * 3600 * 1000)
 
-/* The new timeline starts this many revisions after the last one in the backup, because clients may
- * have seen writes that were never shipped. */
-#define REVISION_MARGIN (UINT64_C(1) << 22)
-
 enum { SERVER_RETENTION_DAYS = 30, PURGED_MAX = 64 << 20, ROTATION_MAX = 1 << 20 };
 
 static const struct archive_ops *const ops = &archive_lmdb_ops;
@@ -436,6 +432,20 @@ static uint64_t last_revision(const struct backup_catalog *catalog)
     return revision;
 }
 
+/* Clients may have seen writes that were never shipped, also those of an earlier restore. */
+static uint64_t first_revision(const struct backup_catalog *catalog, uint64_t now_ms)
+{
+    uint64_t last_ms = 0;
+
+    for (size_t i = 0; i < catalog->count; i++) {
+        if (catalog->names[i].kind == BACKUP_LOG && catalog->names[i].time_ms > last_ms) {
+            last_ms = catalog->names[i].time_ms;
+        }
+    }
+    return last_revision(catalog) + 1 +
+           restore_marker_margin(last_ms != 0 && now_ms > last_ms ? now_ms - last_ms : 0);
+}
+
 /* Whether the backup has nothing after the restored point. */
 static bool is_at_end(const struct restoring *restoring)
 {
@@ -505,7 +515,7 @@ static enum err begin_timeline(struct restoring *restoring, struct error *error)
     memcpy(identity.cluster_id, source->owner.cluster_id, sizeof identity.cluster_id);
     TRY(err);
     TRY(ops->set_identity(restoring->archive, &identity));
-    restoring->timeline.revision = restoring->timeline.number + 1 + REVISION_MARGIN;
+    restoring->timeline.revision = first_revision(&source->catalog, restoring->timeline.time_ms);
     options.skipped = restoring->timeline.revision - restoring->mark.revision_next;
     return restore_marker_store(restoring->archive, &restoring->mark, &options);
 }

@@ -8,17 +8,21 @@
 #include "log/entry.h"
 #include "server/backup/backup_object.h"
 
-/* The upper limit is about the bump that etcd's manual recommends for Kubernetes. */
-enum { MINUTE_MS = 60000 };
+enum { MINUTE_MS = 60000, ENTRIES_PER_RUN = 1024, RECENT_ENTRIES = 64 };
 
-enum { MARGIN_MIN = 1 << 22, MARGIN_MAX = 1 << 30, ENTRIES_PER_RUN = 1024, RECENT_ENTRIES = 64 };
+/* MARGIN_FAST is about the bump that etcd's manual recommends for Kubernetes. */
+enum { MARGIN_MIN = 1 << 22, MARGIN_FAST = 1 << 30, SLOW_STEP_MS = 32 };
 
 static const struct archive_ops *const ops = &archive_lmdb_ops;
 
-/* This allows for 1,000 changes a second since the snapshot. */
+/* This allows for 1,000 changes a second in the first 12 days. It then grows more slowly, and wraps
+ * after a year to bound the number of entries, so that each restore starts at another revision. */
 uint64_t restore_marker_margin(uint64_t age_ms)
 {
-    return age_ms < MARGIN_MAX - MARGIN_MIN ? MARGIN_MIN + age_ms : MARGIN_MAX;
+    const uint64_t fast_ms = MARGIN_FAST - MARGIN_MIN;
+
+    return age_ms < fast_ms ? MARGIN_MIN + age_ms
+                            : MARGIN_FAST + (age_ms - fast_ms) / SLOW_STEP_MS % MARGIN_FAST;
 }
 
 static enum err note_time(void *data, const struct archive_entry *entry)

@@ -13,7 +13,7 @@
 #include "log/archive.h"
 #include "state/view.h"
 
-/* The number of revisions to skip if the snapshot's last write is `age_ms` old. */
+/* The number of revisions to skip if the last write in the snapshot or backup is `age_ms` old. */
 uint64_t restore_marker_margin(uint64_t age_ms);
 
 /* Append the entries of the lockout to an archive that ends at `mark`. Fails like
