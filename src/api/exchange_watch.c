@@ -779,6 +779,12 @@ static void on_state_read(struct exchange *exchange)
     bool tells_state = !list->has_initial || list->sends_initial;
     uint64_t revision = view_stat(exchange->view)->revision;
 
+    if (list->has_revision && list->revision > 0 && !list->sends_initial) {
+        if (exchange_watch_check_reached(exchange)) {
+            begin(exchange, list->revision, false);
+        }
+        return;
+    }
     if (list->has_revision && list->revision > revision) {
         exchange_fail_too_large(exchange, list->revision);
         return;
@@ -802,7 +808,8 @@ void exchange_watch(struct exchange *exchange)
         return;
     }
     exchange_neighbour_choose(exchange);
-    if (list->has_revision && list->revision > 0 && !list->sends_initial) {
+    if (list->has_revision && list->revision > 0 && !list->sends_initial &&
+        !exchange_watch_may_be_discarded(exchange)) {
         begin(exchange, list->revision, false);
         return;
     }

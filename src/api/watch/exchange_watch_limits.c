@@ -57,6 +57,26 @@ bool exchange_watch_precedes_restore(const struct exchange *exchange, uint64_t r
            (recovery != NULL && revision < object_revision(recovery));
 }
 
+bool exchange_watch_may_be_discarded(const struct exchange *exchange)
+{
+    const struct view *view = exchange->shared->window.view;
+    const struct object_key key = incarnation_key();
+
+    return !exchange->past.is_asked && exchange->list.revision > view_stat(view)->revision &&
+           view_get(view, &key) != NULL;
+}
+
+bool exchange_watch_check_reached(struct exchange *exchange)
+{
+    if (exchange->list.revision <= view_stat(exchange->view)->revision) {
+        return true;
+    }
+    exchange_fail(exchange, failure_make(&exchange->arena, 410, "Expired",
+                                "resource version %llu is not in the restored cluster's history",
+                                (unsigned long long)exchange->list.revision));
+    return false;
+}
+
 void exchange_watch_count_memory(struct exchange *exchange)
 {
     struct exchange_watch *watch = &exchange->watch;

@@ -26,6 +26,13 @@ bool exchange_watch_is_cut_off(const struct exchange *exchange);
 /* Whether a client at `revision` may know changes that a restore or a recovery has undone. */
 bool exchange_watch_precedes_restore(const struct exchange *exchange, uint64_t revision);
 
+/* Whether the client's revision is beyond this server's in a restored cluster. It may then be from
+ * an earlier restore of the same backup, and the watch must read the latest state first. */
+bool exchange_watch_may_be_discarded(const struct exchange *exchange);
+
+/* After that read: respond with 410, and return false, if the cluster lacks the revision. */
+bool exchange_watch_check_reached(struct exchange *exchange);
+
 /* End the running watch with 410 if that is so. A recovered server accepts watches before it has
  * applied the entry that marks the recovery. */
 void exchange_watch_check_restore(struct exchange *exchange);

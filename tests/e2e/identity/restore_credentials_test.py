@@ -281,6 +281,12 @@ def server_ids(cluster):
     restore_backup(cluster, "--to", target)
     join(3)
     expect([cluster.status(number)["id"] for number in (1, 3)] == [1001, 1002], "new IDs")
+    # A client of another restore can know a revision that this cluster has not reached.
+    watch = DEFAULT + "/configmaps?watch=1&timeoutSeconds=1&resourceVersion=%d"
+    latest = int(revision(cluster))
+    cluster.tls = https.admin_context(cluster.data(1))
+    for number in 1, 3:
+        expect(cluster.ask(number, "GET", watch % (latest + 100000))[0] == 410, "it lists again")
     former = https.unverified_context()
     former.load_cert_chain(cluster.data(2) + "/pki/server.crt", cluster.data(2) + "/pki/server.key")
     with https.Client(cluster.ip(1) + ":6443", former) as client:
