@@ -108,18 +108,24 @@ void exchange_forbid_guesses(struct exchange *exchange)
     exchange_add_header(exchange, "X-Content-Type-Options", bytes_of_string("nosniff"));
 }
 
-static bool is_pretty(const struct exchange *exchange)
+/* kubernetes, apiserver/pkg/endpoints/handlers/negotiation/negotiate.go, isPrettyPrint(). */
+bool exchange_is_pretty(const struct exchange *exchange)
 {
+    struct bytes parameter = url_parameter(&exchange->url, "pretty"), agent = exchange->actor.agent;
     bool is_requested = false;
 
-    (void)text_read_bool(url_parameter(&exchange->url, "pretty"), &is_requested);
+    if (parameter.size == 0) {
+        return text_begins(agent, "curl") || text_begins(agent, "Wget") ||
+               text_begins(agent, "Mozilla/5.0");
+    }
+    (void)text_read_bool(parameter, &is_requested);
     return is_requested;
 }
 
 bool exchange_takes_kept(const struct exchange *exchange)
 {
     return exchange->media.form == MEDIA_PLAIN && !exchange->media.is_yaml &&
-           (exchange->media.is_protobuf || !is_pretty(exchange));
+           (exchange->media.is_protobuf || !exchange_is_pretty(exchange));
 }
 
 /* Returns ERR_UNSUPPORTED if the kind has no protobuf encoding; the caller then falls back to
@@ -162,7 +168,8 @@ static enum err write_doc(struct exchange *exchange, const struct doc *doc, cons
         buffer_reserve(body, exchange->body.size) == NULL) {
         return ERR_NO_MEMORY;
     }
-    TRY(doc_json_encode(doc, is_pretty(exchange) ? DOC_JSON_PRETTY : DOC_JSON_COMPACT, body));
+    TRY(doc_json_encode(
+        doc, exchange_is_pretty(exchange) ? DOC_JSON_PRETTY : DOC_JSON_COMPACT, body));
     return buffer_append(body, "\n", 1);
 }
 

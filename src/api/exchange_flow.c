@@ -16,10 +16,12 @@
 #include "api/list/exchange_choice.h"
 #include "api/list/exchange_list_item.h"
 #include "api/list/exchange_neighbour.h"
+#include "api/list/json_indent.h"
 #include "api/metrics/exchange_metrics.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/try.h"
 #include "schema/proto_encode.h"
 #include "state/image.h"
 #include "state/object_doc.h"
@@ -281,7 +283,9 @@ static enum err write_portion(struct exchange *exchange, struct buffer *out)
     struct exchange_flow *flow = &exchange->flow;
     enum err err = flow->has_list_item ? append_list_item(exchange, out) : ERR_OK;
 
-    while (err == ERR_OK && out->size < EXCHANGE_PORTION && flow->work < EXCHANGE_TURN) {
+    /* The end of an empty list changes the head, so they must be in one portion. */
+    while (err == ERR_OK &&
+           (!flow->has_any || (out->size < EXCHANGE_PORTION && flow->work < EXCHANGE_TURN))) {
         struct object *object = take_next(exchange);
         size_t before = out->size;
 
@@ -297,6 +301,18 @@ static enum err write_portion(struct exchange *exchange, struct buffer *out)
         flow->work += out->size - before + EXCHANGE_OBJECT;
     }
     return err;
+}
+
+/* Only the first portion, which is the reply's body, does not begin inside the array of items. */
+static enum err write_indented_portion(struct exchange *exchange, struct buffer *out)
+{
+    AUTO(buffer_deinit) struct buffer compact = {0};
+
+    TRY(write_portion(exchange, out));
+    compact = *out;
+    buffer_init(out, compact.size_max);
+    exchange->flow.work += EXCHANGE_READING * compact.size;
+    return json_indent_append(buffer_bytes(&compact), out == &exchange->reply.body ? 0 : 2, out);
 }
 
 /* -- The answer -------------------------------------------------------------------------------- */
@@ -396,7 +412,9 @@ static void begin(struct exchange *exchange)
         exchange_fail_err(exchange, err);
         return;
     }
-    exchange_flow_write(exchange, type_of(exchange), write_portion);
+    exchange_flow_write(exchange, type_of(exchange),
+        !exchange->media.is_protobuf && exchange_is_pretty(exchange) ? write_indented_portion
+                                                                     : write_portion);
 }
 
 static void choose(struct exchange *exchange)

@@ -167,6 +167,9 @@ void exchange_answer_text(struct exchange *exchange, unsigned code, const char *
 /* Others chose words in the answer: no browser may take it for anything but what its type says. */
 void exchange_forbid_guesses(struct exchange *exchange);
 
+/* Whether JSON is indented: by the parameter `pretty`, or else for curl, Wget and browsers. */
+bool exchange_is_pretty(const struct exchange *exchange);
+
 /* Whether the client takes the bytes that are kept with objects, JSON or protobuf, as they are. */
 bool exchange_takes_kept(const struct exchange *exchange);
 

@@ -78,6 +78,29 @@ TEST_WITH(each_client_gets_the_encoding_that_it_accepts, set_up, tear_down)
     }
 }
 
+/* The results are those of kube-apiserver 1.34. */
+TEST_WITH(json_is_indented_for_curl_wget_and_browsers, set_up, tear_down)
+{
+    static const char *const paths[] = {MAPS "/a", MAPS};
+    static const struct {
+        const char *agent, *query;
+        bool is_indented;
+    } rows[] = {{"curl/8", "", true}, {"Wget/1", "", true}, {"Mozilla/5.0 (X11)", "", true},
+        {"curl/8", "?pretty=", true}, {"kubectl", "?pretty=true", true}, {"kubectl", ""},
+        {"Curl", ""}, {"Mozilla/5", ""}, {"curl/8", "?pretty=false"}, {"curl/8", "?pretty=x"}};
+
+    for (size_t i = 0; i < 2 * (sizeof rows / sizeof rows[0]); i++) {
+        char path[128], header[64];
+        struct api_answer answer;
+
+        snprintf(path, sizeof path, "%s%s", paths[i % 2], rows[i / 2].query);
+        snprintf(header, sizeof header, "User-Agent: %s\r\n", rows[i / 2].agent);
+        answer = ask(path, header, 200);
+        assert_true(has(&answer, rows[i / 2].is_indented ? "  \"k\": \"v\",\n" : "\"k\":\"v\","));
+        api_answer_deinit(&answer);
+    }
+}
+
 TEST_WITH(a_406_response_lists_the_supported_media_types, set_up, tear_down)
 {
     struct api_answer answer = ask(MAPS "/a", "Accept: image/png\r\n", 406);
@@ -210,6 +233,7 @@ TEST_WITH(an_allocation_failure_never_gives_a_partial_response, set_up, tear_dow
         {"GET", MAPS "/a", METADATA, ""},
         {"GET", MAPS "/a", "Accept: application/yaml\r\n", ""},
         {"GET", MAPS "?labelSelector=a%3Db", "", ""},
+        {"GET", MAPS "?pretty=1", "", ""},
         {"GET", MAPS, TABLE, ""},
         {"GET", "/apis/apps/v1/namespaces/one/deployments", "", ""},
         {"GET", MAPS "/b", "", ""},

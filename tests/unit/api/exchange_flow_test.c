@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/auto.h"
+#include "base/doc_json.h"
 #include "support/api_rig.h"
 #include "unit/unit.h"
 
@@ -15,6 +17,7 @@ TEST(a_list_streamed_in_several_chunks_is_complete)
 {
     struct api_rig rig;
     struct api_answer answer;
+    AUTO(buffer_deinit) struct buffer pretty = {.size_max = 2 * MAPS * DATA};
     char *body = test_malloc(DATA + 100);
 
     _Static_assert(MAPS * DATA > 2 * EXCHANGE_PORTION, "it is more than two portions");
@@ -34,6 +37,11 @@ TEST(a_list_streamed_in_several_chunks_is_complete)
     assert_int_equal(answer.code, 200);
     assert_int_equal(api_answer_text(&answer, "items.0.data.a").size, DATA);
     assert_int_equal(api_answer_text(&answer, "items.11.data.a").size, DATA);
+    api_answer_deinit(&answer);
+    api_rig_request(&rig, "GET", PATH, "User-Agent: curl/8\r\n", bytes_of(NULL, 0), &answer);
+    assert_int_equal(doc_json_encode(&answer.doc, DOC_JSON_PRETTY, &pretty), ERR_OK);
+    assert_int_equal(answer.text.size - answer.body_at, pretty.size + 1);
+    assert_memory_equal(answer.text.base + answer.body_at, pretty.base, pretty.size);
     api_answer_deinit(&answer);
     api_rig_request(&rig, "HEAD", PATH, "", bytes_of(NULL, 0), &answer);
     assert_int_equal(answer.code, 200);
