@@ -295,6 +295,8 @@ static struct doc make_metadata(struct exchange *exchange, struct tree *tree)
         if (exchange_selects_all(&exchange->list.selector)) {
             tree_set(tree, &metadata, "remainingItemCount", doc_uint(exchange->flow.objects.left));
         }
+    } else if (exchange->route.kind->custom != NULL && exchange->media.form == MEDIA_PLAIN) {
+        tree_set(tree, &metadata, "continue", doc_text("")); /* As in Kubernetes. */
     }
     return metadata;
 }

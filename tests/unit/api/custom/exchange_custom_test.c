@@ -79,3 +79,11 @@ TEST_WITH(custom_resources_have_no_protobuf_and_no_strategic_merge, set_up, tear
     expect("GET", WIDGETS "/a/status", "", 404, "not found");
     expect("DELETE", WIDGETS, "", 200, "\"items\":[{\"kind\":\"Widget\"");
 }
+
+TEST_WITH(the_last_page_of_a_list_has_an_empty_continue_token, set_up, tear_down)
+{
+    expect("POST", CRDS, CUSTOM_RIG_WIDGETS, 201, "");
+    expect("POST", WIDGETS, WIDGET, 201, "");
+    expect("GET", WIDGETS, "", 200, "\"continue\":\"\"");
+    expect("GET", WIDGETS "?limit=1", "", 200, "\"continue\":\"\"");
+}
