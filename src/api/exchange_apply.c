@@ -15,6 +15,7 @@
 #include "schema/managed_fields.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
+#include "writer/part.h"
 #include "writer/webhook/webhook_conversion.h"
 
 /* -- What is applied ----------------------------------------------------------------------------
@@ -108,6 +109,13 @@ static struct doc reduce_config(
             tree_set(tree, &reduced, part, *taken);
         }
         named = doc_object();
+        for (const char *const *name =
+                 part_metadata(exchange->route.kind, exchange->route.subresource->name);
+             *name != NULL; name++) {
+            if (tree_at(metadata, *name) != NULL) {
+                tree_set(tree, &named, *name, *tree_at(metadata, *name));
+            }
+        }
     }
     if (old != NULL && exchange->route.kind->builtin == KIND_CERTIFICATE_SIGNING_REQUEST) {
         (void)doc_object_remove(&reduced, bytes_of_string("spec")); /* It is immutable. */

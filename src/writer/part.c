@@ -60,9 +60,19 @@ static struct doc merge_spec(
     return spec;
 }
 
-/* Kubernetes' newer resources reset the metadata in an update of the status. */
-static bool status_keeps_metadata(const struct schema_kind *kind)
+/* The PrepareForUpdate() of each kind's status strategy in kubernetes, pkg/registry. */
+const char *const *part_metadata(const struct schema_kind *kind, const char *part)
 {
+    static const char *const all[] = {
+        "labels", "annotations", "finalizers", "ownerReferences", NULL};
+    static const char *const of_pod[] = {"labels", "annotations", "finalizers", NULL};
+    static const char *const of_deployment[] = {
+        "annotations", "finalizers", "ownerReferences", NULL};
+    static const char *const none[] = {NULL};
+
+    if (part_is_of_spec(part) || kind->custom != NULL) {
+        return none;
+    }
     switch (kind->builtin) {
     case KIND_API_SERVICE:
     case KIND_FLOW_SCHEMA:
@@ -71,9 +81,13 @@ static bool status_keeps_metadata(const struct schema_kind *kind)
     case KIND_SERVICE_CIDR:
     case KIND_VALIDATING_ADMISSION_POLICY:
     case KIND_VOLUME_ATTACHMENT:
-        return true;
+        return none;
+    case KIND_POD:
+        return of_pod;
+    case KIND_DEPLOYMENT:
+        return of_deployment;
     default:
-        return kind->custom != NULL;
+        return all;
     }
 }
 
@@ -97,16 +111,9 @@ void part_merge(struct tree *tree, const struct schema_kind *kind, const char *p
         SET_FIELD(tree, object, Object.spec, merge_spec(tree, part, old, &requested));
         return;
     }
-    if (status_keeps_metadata(kind)) {
-        take_member(tree, object, &requested, "status");
-        return;
-    }
-    /* A status update may also change annotations, such as a Deployment's revision. */
-    metadata = tree_shallow(tree, doc_get(old, bytes_of_string("metadata")));
-    take_member(tree, &metadata, doc_get(&requested, bytes_of_string("metadata")), "annotations");
-    if (kind->builtin == KIND_NODE) {
-        /* A kubelet sets the topology labels of CSI drivers this way. */
-        take_member(tree, &metadata, GET(&requested, Object.metadata), "labels");
+    metadata = tree_shallow(tree, GET(old, Object.metadata));
+    for (const char *const *name = part_metadata(kind, part); *name != NULL; name++) {
+        take_member(tree, &metadata, GET(&requested, Object.metadata), *name);
     }
     SET_FIELD(tree, object, Object.metadata, metadata);
     take_member(tree, object, &requested, "status");

@@ -12,6 +12,9 @@
 #include "schema/issues.h"
 #include "schema/tree.h"
 
+/* The members of the metadata that the subresource `part` may change, followed by NULL. */
+const char *const *part_metadata(const struct schema_kind *kind, const char *part);
+
 /* Reset to `old` every field of the requested `object` that the subresource `part` may not change.
  * NULL means the main resource. Allocation failures are recorded in the tree. */
 void part_merge(struct tree *tree, const struct schema_kind *kind, const char *part,

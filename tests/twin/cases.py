@@ -75,6 +75,12 @@ class Change:
         return "%s=%s" % (".".join(map(str, self.path)), json.dumps(self.value))
 
 
+# Sent to the status subresource of each kind.
+STATUS_METADATA = [Change(["metadata", key], value) for key, value in {
+    "labels": {"other": "a"}, "annotations": {"other": "a"}, "finalizers": ["example.com/other"],
+    "ownerReferences": [{"apiVersion": "v1", "kind": "Node", "name": "a", "uid": "a"}]}.items()]
+
+
 class Schema:
     """The types of one group version, from its OpenAPI v3 document."""
 

@@ -107,6 +107,11 @@ class Subject:
             return ask("PATCH", self.path + "?fieldManager=twin-a", document, APPLY)
         if verb in ("update", "status", "ephemeralcontainers"):
             return self.update(change, "" if verb == "update" else "/" + verb)
+        if verb in ("status-merge", "status-apply"):
+            named = {"apiVersion": document["apiVersion"], "kind": document["kind"],
+                     "metadata": {"name": document["metadata"]["name"]}}
+            return ask("PATCH", self.path + "/status?dryRun=All&fieldManager=twin-b",
+                       change.applied(named), MERGE if verb == "status-merge" else APPLY)
         path = self.path + "?dryRun=All&fieldManager=" + MANAGERS.get(verb, "twin-b")
         if verb in MANAGERS:
             return ask("PATCH", path, change.applied(document), APPLY)

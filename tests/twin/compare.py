@@ -41,6 +41,8 @@ def summarize(code, warnings, body, verb):
               for one in metadata.pop("managedFields", []) if one["manager"].startswith("twin")}
     if verb == "status":  # Ownership depends on the previous status, which controllers write.
         body, owners = {"status": body.get("status")}, {}
+    elif verb.startswith("status-"):  # Kubernetes also records owners of changes that it drops.
+        body, owners = {"metadata": metadata}, {}
     elif verb != "create" or body.get("kind", "").startswith(("SelfSubjectRe", "SelfSubjectRu")):
         body.pop("status", None)
     for name in ("conditions", "current-metrics"):  # An autoscaler's status, in version v1.

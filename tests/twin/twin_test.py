@@ -110,6 +110,9 @@ class Peer(contextlib.ExitStack):
                                     not compare.CHOSEN.search(str(one))])
             if subject.has_status:
                 send("status", seed, below("status"))
+                for change in cases.STATUS_METADATA if is_first else []:
+                    for verb in ("status-merge", "status-apply"):
+                        rows.append([verb, vars(change), subject.send(verb, change)])
             if subject.ephemeral:
                 send("ephemeralcontainers", seed, below("spec", "ephemeralContainers"))
             for verb in ("merge", "strategic", "json", *client.MANAGERS):

@@ -16,6 +16,7 @@
 #include "schema/kubelet/mirror_pod.h"
 #include "schema/kubelet/node_label.h"
 #include "security/pki_identity.h"
+#include "writer/part.h"
 
 enum { LABELS_SHOWN_MAX = 32, REQUEST_SIZE_MAX = 1 << 20 };
 
@@ -118,6 +119,21 @@ static bool check_own_node(struct exchange *exchange, struct bytes node, const s
     return check_labels(exchange, node, old);
 }
 
+/* Whether a node's update of a claim's or volume's status leaves the metadata alone. */
+static bool keeps_metadata(const struct exchange *exchange, const struct doc *old)
+{
+    const struct doc *before = GET(old, Object.metadata);
+    const struct doc *now = GET(&exchange->doc, Object.metadata);
+
+    for (const char *const *name = part_metadata(exchange->route.kind, "status"); *name != NULL;
+         name++) {
+        if (!is_same(tree_at(before, *name), tree_at(now, *name))) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* The claim's status without the fields that a node updates after a file system resize. */
 static struct doc without_resize_fields(struct tree *tree, const struct doc *claim)
 {
@@ -143,8 +159,7 @@ static bool check_claim(struct exchange *exchange, struct bytes node, const stru
     if (!exchange_check(exchange, tree.err)) {
         return false;
     }
-    return (doc_is_equal(&before, &now) && is_same(GET(old, Object.metadata.annotations),
-                                               GET(&exchange->doc, Object.metadata.annotations))) ||
+    return (doc_is_equal(&before, &now) && keeps_metadata(exchange, old)) ||
            forbid(exchange, name,
                text_format(&exchange->arena,
                    "node \"%.*s\" is not allowed to update fields other than status.quantity and "
@@ -187,13 +202,15 @@ static bool check_new_pod(struct exchange *exchange, struct bytes node)
                text_format(&exchange->arena, "node \"%.*s\" %s%s", TEXT_OF(node), rule, reference));
 }
 
-/* A pod's claim statuses give its node access to these claims. */
+/* A pod's labels attract the traffic of Services, and its claim statuses give its node access to
+ * these claims. */
 static bool check_pod_status(struct exchange *exchange, struct bytes node, const struct doc *old)
 {
     static const struct {
         field_id path;
         const char *name;
-    } fields[] = {{FIELD(Pod.status.resourceClaimStatuses), "resource claim statuses"},
+    } fields[] = {{FIELD(Pod.metadata.labels), "labels"},
+        {FIELD(Pod.status.resourceClaimStatuses), "resource claim statuses"},
         {FIELD(Pod.status.extendedResourceClaimStatus), "extended resource claim status"}};
 
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
@@ -278,6 +295,9 @@ bool exchange_check_node(struct exchange *exchange, const struct doc *old)
                                    "node"));
     case KIND_PERSISTENT_VOLUME_CLAIM:
         return check_claim(exchange, node, old);
+    case KIND_PERSISTENT_VOLUME:
+        return old == NULL || keeps_metadata(exchange, old) ||
+               forbid(exchange, name, bytes_of_string("a node can only update a volume's status"));
     case KIND_MEASUREMENT:
         return bytes_are_equal(name, node) ||
                forbid(exchange, name, bytes_of_string("a node can only report its own metrics"));

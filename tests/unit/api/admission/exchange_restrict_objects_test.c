@@ -53,6 +53,49 @@ TEST_WITH(a_node_cannot_give_its_pod_resource_claims, rig_setup, rig_teardown)
         "[{containerName: c, resourceName: a.io/b, requestName: r}]}}}");
 }
 
+TEST_WITH(a_status_update_changes_labels_unless_a_node_sends_it, rig_setup, rig_teardown)
+{
+    static const char apply[] = "Content-Type: application/apply-patch+yaml\r\n";
+    const struct doc *pod;
+
+    rig_create(ONE "pods",
+        "{metadata: {name: p}, spec: {nodeName: n1, containers: [{name: c, image: i}]}}");
+    pod = rig_patch(200, ONE "pods/p/status", "", "{metadata: {labels: {a: b}}}");
+    assert_string_equal(case_field(pod, "metadata.labels.a"), "b");
+    pod = kubelet_rig_ask(&rig, 200, "PATCH", ONE "pods/p/status?fieldManager=m", apply,
+        "{apiVersion: v1, kind: Pod, metadata: {name: p, labels: {c: d}}}");
+    assert_string_equal(case_field(pod, "metadata.labels.c"), "d");
+    rig_patch(422, ONE "pods/p/status", "", "{metadata: {labels: {a: 'not valid'}}}");
+    rig_patch(403, ONE "pods/p/status", AS_NODE("n1"), "{metadata: {labels: {a: c}}}");
+    rig_patch(403, ONE "pods/p/status", AS_NODE("n1"), "{metadata: {labels: null}}");
+    rig_patch(200, ONE "pods/p/status", AS_NODE("n1"), "{status: {phase: Running}}");
+}
+
+TEST_WITH(a_node_cannot_change_the_metadata_of_its_storage, rig_setup, rig_teardown)
+{
+    static const char *const paths[] = {
+        ONE "persistentvolumeclaims/c/status", "/api/v1/persistentvolumes/v/status"};
+    static const char *const rows[] = {"labels: {a: b}", "annotations: {a: b}", "finalizers: null",
+        "ownerReferences: [{" OWNER ", uid: u}]"};
+
+    rig_create(ONE "persistentvolumeclaims",
+        "{metadata: {name: c}, spec: {accessModes: [ReadWriteOnce], resources: {requests: "
+        "{storage: 1}}}}");
+    rig_create("/api/v1/persistentvolumes",
+        "{metadata: {name: v}, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1}, local: "
+        "{path: /a}, nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: "
+        "kubernetes.io/hostname, operator: In, values: [n1]}]}]}}}}");
+    rig_create(ONE "pods",
+        "{metadata: {name: p}, spec: {nodeName: n1, containers: [{name: c, image: i}], volumes: "
+        "[{name: v, persistentVolumeClaim: {claimName: c}}]}}");
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        rig_patch(200, paths[i], AS_NODE("n1"), "{}");
+        FOR_ROWS (rows) {
+            rig_patch(403, paths[i], AS_NODE("n1"), PRINTED("{metadata: {%s}}", rows[row]));
+        }
+    }
+}
+
 TEST_WITH(a_node_has_no_owner_and_reports_only_its_own_metrics, rig_setup, rig_teardown)
 {
     rig_post(403, "/api/v1/nodes", AS_NODE("n1"),
