@@ -19,11 +19,11 @@
   reckon: Allows it
   reason: It may write the same Event through the core API
   match: ['cannot (create|update|patch) resource "events" in API group "events.k8s.io".*\(as (new-)?node;']
-- case: A node's status update also changes taints, owners, finalizers or a pod's labels
-  reckon: Ignores these changes
-  reason: A status update cannot change these fields
+- case: A node's status update also changes taints
+  reckon: Ignores that change
+  reason: A status update cannot change the spec
   match:
-  - '^accepts (Node|Pod)/\S+ status (spec|metadata)\b.*; reckon: 200 with the old spec and metadata\)$'
+  - '^accepts Node/\S+ status spec\b.*; reckon: 200 with the old spec and metadata\)$'
   - '^accepts PUT /api/v1/nodes/own/status => .* modify taints '
 - case: A node changes a driver's ID or topology keys in its CSINode
   reckon: Allows it
