@@ -2,19 +2,20 @@
 # SPDX-License-Identifier: Apache-2.0
 """Turn the system's time zones into C constants: time_zones.py OUTPUT [FOLDER]
 
-Each zone becomes a list of UTC offsets with their start times, from FIRST to LAST. Zones with
+Each zone becomes a list of UTC offsets with their start times, up to the year LAST. Zones with
 identical lists share one. The input files are TZif (RFC 8536). Python's zoneinfo evaluates their
-footer, which has the rule for later years.
+footer, which has the rule for the years after the last listed transition.
 """
 
 import datetime
 import pathlib
+import struct
 import sys
 import zoneinfo
 from typing import Dict, Iterator, List, Tuple
 
-FIRST, LAST = 2025, 2100
-STEP = 6 * 86400  # No zone changes its offset twice within this many seconds.
+FIRST, LAST = 1700, 2100
+STEP = 6 * 86400  # No footer changes the offset twice within this many seconds.
 UTC = datetime.timezone.utc
 
 Offsets = Tuple[Tuple[int, int], ...]
@@ -29,11 +30,24 @@ def offset(zone: zoneinfo.ZoneInfo, at: int) -> int:
     return 0 if shift is None else int(shift.total_seconds())
 
 
-def offsets(zone: zoneinfo.ZoneInfo) -> Offsets:
+def transitions(data: bytes) -> Tuple[int, ...]:
+    """The times in the second data block, which has 64 bits for each."""
+    universal, standard, leaps, times, types, characters = struct.unpack_from(">6I", data, 20)
+    second = 44 + 5 * times + 6 * types + characters + 8 * leaps + standard + universal
+    count, = struct.unpack_from(">I", data, second + 32)
+    return struct.unpack_from(">%dq" % count, data, second + 44)
+
+
+def offsets(zone: zoneinfo.ZoneInfo, data: bytes) -> Offsets:
     """Return the zone's (start time, UTC offset) pairs."""
     at, end = seconds(FIRST), seconds(LAST)
-    now = offset(zone, at)
-    found = [(at, now)]
+    found = [(at, offset(zone, at))]
+    for at in (one for one in transitions(data) if seconds(FIRST) < one < end):
+        if offset(zone, at) != found[-1][1]:
+            found.append((at, offset(zone, at)))
+    now = found[-1][1]
+    if b"," not in data.rsplit(b"\n", 2)[1]:
+        return tuple(found)  # The footer has no daylight saving time.
     while at < end:
         low, high = at, at + STEP
         at, then = high, offset(zone, high)
@@ -67,7 +81,7 @@ def main() -> None:
         data = path.read_bytes()
         if data not in by_bytes:
             with path.open("rb") as file:
-                by_bytes[data] = offsets(zoneinfo.ZoneInfo.from_file(file))
+                by_bytes[data] = offsets(zoneinfo.ZoneInfo.from_file(file), data)
         number = lists.setdefault(by_bytes[data], len(lists))
         zones.append((name, number, len(by_bytes[data])))
     if not zones:

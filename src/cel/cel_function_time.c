@@ -87,6 +87,11 @@ static struct cel_value timestamp_part(const struct cel_call *call)
     if (call->count == 2 && !read_zone(cel_bytes(call->arguments[1]), time.integer, &offset)) {
         return cel_error_about(call->context, "unknown time zone", cel_bytes(call->arguments[1]));
     }
+    if (call->count == 2 &&
+        !time_zone_is_known(time_zone_find(cel_bytes(call->arguments[1])), time.integer)) {
+        return cel_error_about(
+            call->context, "no rules after 2099 for time zone", cel_bytes(call->arguments[1]));
+    }
     split_time(time.integer + offset, parts);
     return cel_int(parts[call->variant]);
 }

@@ -72,6 +72,15 @@ TEST(calendar)
     holds("timestamp('0001-01-01T00:00:00Z').getFullYear('-01:00') == 0");
     holds("timestamp('1969-12-31T23:59:59Z').getDayOfWeek() == 3");
     holds("timestamp('2026-07-01T00:00:00Z').getHours('Europe/Berlin') == 2");
+    /* The results are those of date(1). */
+    holds("timestamp('2024-07-01T00:00:00Z').getHours('Europe/Berlin') == 2");
+    holds("timestamp('1979-07-01T00:00:00Z').getHours('Europe/Berlin') == 1");
+    holds("timestamp('1800-01-01T00:00:00Z').getMinutes('Europe/Berlin') == 53");
+    holds("timestamp('2012-01-01T00:00:00Z').getHours('Europe/Moscow') == 4");
+    holds("timestamp('2099-07-01T00:00:00Z').getHours('Europe/Berlin') == 2");
+    holds("timestamp('2100-07-01T00:00:00Z').getHours('Asia/Tokyo') == 9");
+    fails("timestamp('2100-07-01T00:00:00Z').getHours('Europe/Berlin')",
+        "no rules after 2099 for time zone: Europe/Berlin");
     fails("timestamp(0).getHours('Nowhere')", "unknown time zone: Nowhere");
 }
 

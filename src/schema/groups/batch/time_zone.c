@@ -36,3 +36,10 @@ int32_t time_zone_offset(const struct time_zone *zone, int64_t at, int64_t *out_
     }
     return zone->changes[low].offset;
 }
+
+bool time_zone_is_known(const struct time_zone *zone, int64_t at)
+{
+    const int64_t year_2099 = 4070908800, year_2100 = 4102444800;
+
+    return zone == NULL || at < year_2100 || zone->changes[zone->count - 1].from < year_2099;
+}

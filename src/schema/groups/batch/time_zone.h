@@ -6,7 +6,7 @@
  * servers agree, and a schedule has the same meaning wherever the log is replayed.
  *
  * Thread   any: constants.
- * Limit    the years 2025 to 2099. Outside them, the nearest known offset applies.
+ * Limit    daylight saving time is known until the end of 2099. The last offset then stays.
  */
 #ifndef SCHEMA_GROUPS_BATCH_TIME_ZONE_H
 #define SCHEMA_GROUPS_BATCH_TIME_ZONE_H
@@ -34,5 +34,8 @@ const struct time_zone *time_zone_find(struct bytes name);
 /* Return the UTC offset at time `at`. `out_until` is the next transition, or INT64_MAX. A NULL zone
  * is UTC. */
 int32_t time_zone_offset(const struct time_zone *zone, int64_t at, int64_t *out_until);
+
+/* Whether time_zone_offset() is right at that time. */
+bool time_zone_is_known(const struct time_zone *zone, int64_t at);
 
 #endif
