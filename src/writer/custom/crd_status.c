@@ -10,6 +10,7 @@
 #include "state/object_custom.h"
 #include "state/registry/type_registry.h"
 #include "state/view_resource.h"
+#include "writer/admission/name_epoch.h"
 
 #define APPROVAL "api-approved.kubernetes.io"
 
@@ -141,6 +142,21 @@ static struct bytes find_conflict(const struct buffer *rivals, const struct doc 
     return bytes_of(NULL, 0);
 }
 
+/* Make the command fail if another one takes one of these names first. */
+static enum err reserve_names(const struct admission *admission, const struct doc *requested)
+{
+    bool is_list = requested->type == DOC_ARRAY;
+
+    for (uint32_t i = 0; i < (is_list ? requested->count : 1); i++) {
+        const struct bytes parts[] = {
+            GET_TEXT(admission->object, CustomResourceDefinition.spec.group),
+            doc_bytes(is_list ? &requested->elements[i] : requested)};
+
+        TRY(name_epoch_advance(admission->writing, parts, sizeof parts / sizeof parts[0]));
+    }
+    return ERR_OK;
+}
+
 /* Accept each name that is free. Returns whether all are. */
 static bool accept_names(const struct admission *admission, struct doc *status)
 {
@@ -152,7 +168,11 @@ static bool accept_names(const struct admission *admission, struct doc *status)
         {"listKind", "ListKindConflict", true}, {"categories"}};
     struct writing *writing = admission->writing;
     const struct doc *requested = GET(admission->object, CustomResourceDefinition.spec.names);
-    const struct doc *before = GET(admission->old, CustomResourceDefinition.status.acceptedNames);
+    /* Only an established CRD holds its names. */
+    const struct doc *before =
+        condition_is_true(admission->old, "Established")
+            ? GET(admission->old, CustomResourceDefinition.status.acceptedNames)
+            : NULL;
     struct condition condition = {.type = "NamesAccepted",
         .reason = "NoConflicts",
         .message = bytes_of_string("no conflicts found"),
@@ -176,6 +196,9 @@ static bool accept_names(const struct admission *admission, struct doc *status)
             condition.message =
                 text_format(writing->source.arena, "\"%.*s\" is already in use", TEXT_OF(conflict));
             name = old;
+        } else if (names[i].conflict != NULL && name != NULL && !doc_is_equal(name, old) &&
+                   writing->tree.err == ERR_OK) {
+            writing->tree.err = reserve_names(admission, name);
         }
         if (name != NULL || names[i].is_always_set) {
             tree_set(

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "writer/device/device_admission.h"
 
-#include <xxhash.h>
-
 #include "base/auto.h"
 #include "base/pick.h"
 #include "base/text.h"
@@ -11,9 +9,9 @@
 #include "schema/device/device_limits.h"
 #include "schema/field/field.h"
 #include "schema/validation/validate.h"
-#include "state/level.h"
 #include "state/object_peek.h"
 #include "state/view_resource.h"
+#include "writer/admission/name_epoch.h"
 #include "writer/device/device_selector.h"
 #include "writer/metadata.h"
 
@@ -21,9 +19,7 @@
     "admin access to devices requires the `" DEVICE_ADMIN_ACCESS_LABEL                             \
     ": true` label on the containing namespace"
 
-/* Devices are hashed to EPOCHS objects that detect concurrent allocations (see advance_epoch()).
- * All servers must use the same number. */
-enum { EPOCHS = 4096, CLAIM_SIZE_MAX = 16 << 20 };
+enum { CLAIM_SIZE_MAX = 16 << 20 };
 
 /* -- Validation -------------------------------------------------------------------------------- */
 
@@ -229,39 +225,13 @@ static enum err check_free(const struct admission *admission, const struct doc *
                        TEXT_OF(GET_TEXT(held, DeviceRequestAllocationResult.device))));
 }
 
-/* Guard and rewrite the epoch object that the device hashes to. If two commands allocate the same
- * device concurrently, the second then fails with a conflict. */
-static enum err advance_epoch(struct writing *writing, const struct doc *result)
+static enum err reserve_device(struct writing *writing, const struct doc *result)
 {
-    static const char *const parts[] = {"driver", "pool", "device"};
-    static const uint8_t uid[OBJECT_UID_SIZE] = {[OBJECT_UID_SIZE - 1] = 1};
-    static const uint8_t empty_map[] = {0x80};
-    struct operation rewrite = {.kind = OPERATION_PUT,
-        .key = object_key_of(LEVEL_GROUP, "epochs", "", ""),
-        .uid = uid,
-        .payload = bytes_of(empty_map, sizeof empty_map)};
-    const struct object *epoch;
-    uint64_t hash = 0;
+    const struct bytes parts[] = {GET_TEXT(result, DeviceRequestAllocationResult.driver),
+        GET_TEXT(result, DeviceRequestAllocationResult.pool),
+        GET_TEXT(result, DeviceRequestAllocationResult.device)};
 
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        struct bytes part = tree_text(result, parts[i]);
-
-        hash = XXH3_64bits_withSeed(part.base, part.size, hash);
-    }
-    rewrite.key.name = text_format(writing->source.arena, "devices-%u", (unsigned)(hash % EPOCHS));
-    if (rewrite.key.name.size == 0) {
-        return ERR_NO_MEMORY;
-    }
-    for (uint32_t i = 0; i < writing->count; i++) {
-        const struct object_key *key = &writing->operations[i].key;
-
-        if (text_is(key->resource, "epochs") && bytes_are_equal(key->name, rewrite.key.name)) {
-            return ERR_OK;
-        }
-    }
-    epoch = view_get(writing->source.view, &rewrite.key);
-    TRY(writing_guard(writing, &rewrite.key, epoch == NULL ? 0 : object_revision(epoch)));
-    return writing_add(writing, &rewrite);
+    return name_epoch_advance(writing, parts, sizeof parts / sizeof parts[0]);
 }
 
 enum err device_admission_allocate(const struct admission *admission)
@@ -275,7 +245,7 @@ enum err device_admission_allocate(const struct admission *admission)
     TRY(check_free(admission, results));
     for (uint32_t i = 0; i < results->count; i++) {
         if (!GET_BOOL(&results->elements[i], DeviceRequestAllocationResult.adminAccess)) {
-            TRY(advance_epoch(admission->writing, &results->elements[i]));
+            TRY(reserve_device(admission->writing, &results->elements[i]));
         } else if (!allows_admin_access(admission)) {
             TRY(admission_forbid(admission, bytes_of_string(ADMIN_ACCESS_DETAIL)));
         }
