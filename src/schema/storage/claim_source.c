@@ -36,9 +36,8 @@ struct doc claim_source_mirror(
 
 const struct doc *claim_source_class(const struct doc *object)
 {
-    const struct doc *name = GET(object, PersistentVolumeClaim.spec.storageClassName);
+    const struct doc *name = doc_get(
+        GET(object, Object.metadata.annotations), bytes_of_string(CLAIM_SOURCE_CLASS_ANNOTATION));
 
-    return name != NULL ? name
-                        : doc_get(GET(object, Object.metadata.annotations),
-                              bytes_of_string(CLAIM_SOURCE_CLASS_ANNOTATION));
+    return name != NULL ? name : GET(object, PersistentVolumeClaim.spec.storageClassName);
 }

@@ -19,7 +19,7 @@
 struct doc claim_source_mirror(
     struct tree *tree, const struct doc *spec, const struct doc *old_spec);
 
-/* The class of a claim or volume: its storageClassName, or else the annotation; NULL if none. */
+/* The class of a claim or volume: the annotation, or else its storageClassName; NULL if none. */
 const struct doc *claim_source_class(const struct doc *object);
 
 #endif

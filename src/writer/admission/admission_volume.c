@@ -7,6 +7,7 @@
 #include "schema/field/field.h"
 #include "schema/quantity.h"
 #include "schema/storage/claim_source.h"
+#include "state/storage/storage_class.h"
 #include "state/view_resource.h"
 #include "writer/admission/class/admission_class.h"
 #include "writer/admission/trash_retention.h"
@@ -65,7 +66,7 @@ enum err admission_volume_check_expansion(const struct view *view, const struct 
     const struct doc *claim, struct arena *arena, const char **out_refusal)
 {
     static const struct pick wanted[] = {{"allowVolumeExpansion", NULL}, {NULL, NULL}};
-    const struct doc *name = claim_source_class(claim);
+    const struct doc *name = storage_class_of_claim(view, claim);
     const struct object *class = NULL;
     struct doc doc = doc_null();
 

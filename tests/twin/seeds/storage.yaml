@@ -27,6 +27,14 @@ spec:
   dataSourceRef: {apiGroup: example.com, kind: Source, name: a}
 ---
 apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: classes, annotations: {volume.beta.kubernetes.io/storage-class: absent}}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 1Gi}}
+  storageClassName: missing
+---
+apiVersion: v1
 kind: PersistentVolume
 metadata: {name: csi}
 spec:

@@ -127,6 +127,25 @@ static void check_claim_growth(
     }
 }
 
+/* The annotation can only go, in the update that moves its value to the field. */
+static void check_class_annotation(struct validation *validation, const struct doc *claim)
+{
+    const struct bytes key = bytes_of_string(CLAIM_SOURCE_CLASS_ANNOTATION);
+    const struct doc empty = doc_text("");
+    const struct doc *now = doc_get(GET(claim, Object.metadata.annotations), key);
+    const struct doc *before = doc_get(GET(validation->old, Object.metadata.annotations), key);
+    const struct location at =
+        location_field(NULL, "metadata.annotations." CLAIM_SOURCE_CLASS_ANNOTATION);
+    bool is_moved = now == NULL &&
+                    !HAS(validation->old, PersistentVolumeClaim.spec.storageClassName) &&
+                    doc_is_equal(before, GET(claim, PersistentVolumeClaim.spec.storageClassName));
+
+    now = now != NULL ? now : &empty;
+    if (!is_moved && !doc_is_equal(now, before != NULL ? before : &empty)) {
+        issues_invalid(validation->issues, &at, now, "field is immutable");
+    }
+}
+
 void checked_claim(
     struct validation *validation, const struct doc *value, const struct location *at)
 {
@@ -138,15 +157,8 @@ void checked_claim(
         check_claim_growth(validation, now, before);
         validate_immutable(validation, FIELD(PersistentVolumeClaim.spec.volumeMode));
     }
-    if (at == NULL && validation->old != NULL &&
-        !HAS(now, PersistentVolumeClaimSpec.storageClassName) &&
-        !HAS(before, PersistentVolumeClaimSpec.storageClassName) &&
-        !doc_is_equal(claim_source_class(value), claim_source_class(validation->old))) {
-        struct location annotation =
-            location_field(NULL, "metadata.annotations." CLAIM_SOURCE_CLASS_ANNOTATION);
-
-        issues_invalid(
-            validation->issues, &annotation, claim_source_class(value), "field is immutable");
+    if (at == NULL && validation->old != NULL) {
+        check_class_annotation(validation, value);
     }
 }
 
