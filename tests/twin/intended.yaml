@@ -126,9 +126,6 @@
   reckon: Accepts it
   reason: It is a multiple; Kubernetes truncates the factor to 0 and fails
   match: ['^(accepts|causes) Widget/\S+ \S+ spec.ratio=-?\d+ ']
-- case: A claim or volume with both `storageClassName` and the annotation `volume.beta.kubernetes.io/storage-class`
-  reckon: Uses the field; Kubernetes uses the annotation
-  reason: Stored claims may have the default class beside the annotation, and must stay bound
 - case: A pod whose `default` service account does not exist yet
   reckon: Accepts it; the agent waits for the token
   reason: A namespace and its pods can be applied together

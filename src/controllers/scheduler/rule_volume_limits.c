@@ -11,6 +11,7 @@
 #include "controllers/volume/volume_needs.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
+#include "state/storage/storage_class.h"
 
 /* -- Filter: per-node volume limits of CSI drivers --------------------------------------------- */
 
@@ -75,8 +76,8 @@ static enum err add_claim(const struct view *view, struct bytes namespace, struc
         err = lookup_fields(view, "", "persistentvolumes", csi_volume.volume, needed, arena, &doc);
     } else {
         driver = FIELD(StorageClass.provisioner);
-        err = lookup_fields(view, "storage.k8s.io", "storageclasses",
-            object_peek_text(claim, "spec", "storageClassName"), provisioner, arena, &doc);
+        err = lookup_fields(view, "storage.k8s.io", "storageclasses", storage_class_peek(claim),
+            provisioner, arena, &doc);
         csi_volume.volume = text_format(arena, "%.*s/%.*s", TEXT_OF(namespace), TEXT_OF(name));
     }
     TRY(err);

@@ -641,7 +641,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor scheduler_reactor = {
     .name = SCHEDULER_NAME,
-    .version = 15,
+    .version = 16,
     .user = "system:kube-scheduler",
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,

@@ -14,6 +14,7 @@
 #include "schema/storage/claim_source.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
+#include "state/storage/storage_class.h"
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 
@@ -64,7 +65,7 @@ enum err volume_claim_read(const struct view *view, struct bytes namespace, stru
     out_claim->phase = phase_of(&out_claim->doc, out_claim->volume);
     out_claim->size = size_of(GET(out_claim->spec, PersistentVolumeClaimSpec.resources.requests));
     out_claim->is_going = HAS(&out_claim->doc, PersistentVolumeClaim.metadata.deletionTimestamp);
-    class = claim_source_class(&out_claim->doc);
+    class = storage_class_of_claim(view, &out_claim->doc);
     out_claim->has_class = class != NULL;
     out_claim->class = class == NULL ? bytes_of(NULL, 0) : doc_bytes(class);
     out_claim->of_class = doc_null();
@@ -231,9 +232,8 @@ static bool may_match(const struct object *object, const struct volume_claim *cl
     if ((is_meant || holder.size > 0) && !bytes_are_equal(holder, claim->name)) {
         return false;
     }
-    class = object_peek_text(object, "spec", "storageClassName");
-    return (bytes_are_equal(class, claim->class) || holder.size > 0 ||
-               (class.size == 0 && object_peek_has(object, "metadata", "annotations"))) &&
+    class = storage_class_peek(object);
+    return (bytes_are_equal(class, claim->class) || holder.size > 0) &&
            !text_is(object_peek_text(object, "status", "phase"), "Bound") &&
            !object_peek_has(object, "metadata", "deletionTimestamp") &&
            (claim->volume.size == 0 || bytes_are_equal(lookup_key(object).name, claim->volume));

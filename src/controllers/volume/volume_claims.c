@@ -21,8 +21,10 @@
 #include "controllers/volume/volume_needs.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "schema/storage/claim_source.h"
 #include "state/object_peek.h"
 #include "state/occupancy.h"
+#include "state/storage/storage_class.h"
 #include "writer/admission/admission_volume.h"
 
 enum {
@@ -59,7 +61,7 @@ static void enqueue_open(
 
     lookup_walk(&walk, view, VALUE_INDEX_PENDING_CLAIMS);
     while ((claim = index_walk_next(&walk)) != NULL) {
-        struct bytes named = object_peek_text(claim, "spec", "storageClassName");
+        struct bytes named = storage_class_peek(claim);
 
         if (bytes_are_equal(named, class) || named.size == 0 ||
             (volume.size > 0 && class.size == 0)) {
@@ -98,8 +100,7 @@ static void on_volume_changed(
     if (after != NULL && object_peek_has(after, "spec", "claimRef")) {
         enqueue_holder(after, touch);
     } else if (after != NULL) {
-        enqueue_open(view, object_peek_text(after, "spec", "storageClassName"),
-            lookup_key(after).name, touch);
+        enqueue_open(view, storage_class_peek(after), lookup_key(after).name, touch);
     }
     if (change->before != NULL) {
         enqueue_holder(change->before, touch);
@@ -195,13 +196,13 @@ static enum err grow(struct pass *pass, const struct doc *volume)
     const struct doc *requested =
         tree_at(GET(pass->claim.spec, PersistentVolumeClaimSpec.resources.requests), "storage");
     struct doc doc = tree_shallow(tree, &pass->claim.doc), of_volume = tree_shallow(tree, volume);
+    const struct doc *class = claim_source_class(volume);
     struct doc capacity = doc_object();
     struct quantity has;
     enum err err = tree->err;
 
-    if (!volume_claim_is_local(&pass->claim) || requested == NULL ||
-        !bytes_are_equal(
-            GET_TEXT(volume, PersistentVolume.spec.storageClassName), pass->claim.class) ||
+    if (!volume_claim_is_local(&pass->claim) || requested == NULL || class == NULL ||
+        !bytes_are_equal(doc_bytes(class), pass->claim.class) ||
         !GET_BOOL(&pass->claim.of_class, StorageClass.allowVolumeExpansion) ||
         quantity_parse(tree_text(GET(&doc, PersistentVolumeClaim.status.capacity), "storage"),
             &has) != ERR_OK ||
@@ -422,7 +423,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_claims_reactor = {.name = "persistent-volume-binder",
-    .version = 6,
+    .version = 7,
     .component = "persistentvolume-controller",
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,

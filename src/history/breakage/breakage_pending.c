@@ -5,6 +5,7 @@
 #include "base/text_match.h"
 #include "controllers/pod_facts.h"
 #include "history/rollback/scope/rollback_owner.h"
+#include "state/storage/storage_class.h"
 
 static const struct breakage_finding unschedulable = {.check = "PodUnschedulable"};
 
@@ -69,8 +70,8 @@ static bool check_claim(struct breakage_state *state, struct bytes key)
     if (claim == NULL || text_is(object_peek_text(claim, "status", "phase"), "Bound")) {
         return false;
     }
-    class = breakage_get(state, breakage_key(state, KIND_STORAGE_CLASS, BREAKAGE_NO_TEXT,
-                                    object_peek_text(claim, "spec", "storageClassName")));
+    class = breakage_get(state,
+        breakage_key(state, KIND_STORAGE_CLASS, BREAKAGE_NO_TEXT, storage_class_peek(claim)));
     finding.evidence[0] = key;
     finding.is_uncertain =
         class != NULL && !object_peek_has(claim, "spec", "volumeName") &&

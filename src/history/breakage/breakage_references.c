@@ -4,6 +4,7 @@
 
 #include "base/text_match.h"
 #include "controllers/autoscaler/autoscaler_reference.h"
+#include "state/storage/storage_class.h"
 
 void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent)
 {
@@ -226,7 +227,7 @@ static void check_class(struct breakage_state *state, struct bytes name, struct 
     }
     incidents_seek(&cursor, view_map(state->view), KIND_PERSISTENT_VOLUME, BREAKAGE_NO_TEXT);
     while ((volume = incidents_next(&cursor)) != NULL) {
-        if (bytes_are_equal(object_peek_text(volume, "spec", "storageClassName"), name)) {
+        if (bytes_are_equal(storage_class_peek(volume), name)) {
             return;
         }
     }
@@ -261,7 +262,7 @@ static void check_claims(struct breakage_state *state, const struct breakage_wor
         if (claim == NULL && !is_overridden && key.size > 0) {
             breakage_report_missing(state, key, true);
         } else if (claim != NULL && !object_peek_has(claim, "spec", "volumeName")) {
-            check_class(state, object_peek_text(claim, "spec", "storageClassName"), key);
+            check_class(state, storage_class_peek(claim), key);
         }
     }
 }
@@ -269,8 +270,7 @@ static void check_claims(struct breakage_state *state, const struct breakage_wor
 /* A missing class is reported for the claim only if no workload has that finding. */
 void breakage_check_claim(struct breakage_state *state, const struct object *claim)
 {
-    const struct bytes key = object_key_encoded(claim),
-                       name = object_peek_text(claim, "spec", "storageClassName");
+    const struct bytes key = object_key_encoded(claim), name = storage_class_peek(claim);
 
     if (!state->breakage->request.is_dry_run || breakage_existed(state, key) ||
         object_peek_has(claim, "spec", "volumeName")) {

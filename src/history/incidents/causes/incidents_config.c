@@ -11,6 +11,7 @@
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 #include "state/object_peek.h"
+#include "state/storage/storage_class.h"
 
 /* -- Weights ----------------------------------------------------------------------------------- */
 
@@ -203,7 +204,7 @@ static void examine_claims(struct incident_analysis *analysis)
             continue;
         }
         dependency.kind = KIND_STORAGE_CLASS;
-        dependency.name = object_peek_text(claim, "spec", "storageClassName");
+        dependency.name = storage_class_peek(claim);
         dependency.candidate.relation = "the storage class of a claim that its pods mount";
         if (dependency.name.size > 0) {
             incidents_examine(&dependency);

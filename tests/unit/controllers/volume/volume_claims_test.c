@@ -38,6 +38,18 @@ TEST_WITH(a_claim_gets_the_smallest_suitable_volume, setup, teardown)
     volume_rig_assert(&rig, "persistentvolumes", "small", "status.phase", "Available");
 }
 
+TEST_WITH(the_class_annotation_goes_before_the_field, setup, teardown)
+{
+    volume_rig_volume(&rig, "field", "shelf", "1Gi");
+    crew_rig_put(&rig,
+        "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, annotations: "
+        "{volume.beta.kubernetes.io/storage-class: fast}}, spec: {accessModes: [ReadWriteOnce], "
+        "storageClassName: shelf, resources: {requests: {storage: 1Gi}}}}");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "status.phase", "Pending");
+    volume_rig_volume(&rig, "annotation", "fast", "1Gi");
+    volume_rig_assert(&rig, "persistentvolumeclaims", "data", "spec.volumeName", "annotation");
+}
+
 TEST_WITH(a_pending_claim_reports_why, setup, teardown)
 {
     volume_rig_claim(&rig, "a", "local", "1Gi");
