@@ -2,6 +2,7 @@
 #include "api/exchange_write_impl.h"
 #include "api/identity/exchange_account.h"
 
+#include "api/admission/exchange_claim_access.h"
 #include "api/answer.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/text.h"
@@ -178,7 +179,8 @@ static void change_object(
         return;
     }
     if (!exchange_set_typed(exchange) || !exchange_check_grant(exchange, old) ||
-        !exchange_check_node(exchange, old) || !exchange_check_event_rate(exchange)) {
+        !exchange_check_node(exchange, old) || !exchange_claim_access_check(exchange, old) ||
+        !exchange_check_event_rate(exchange)) {
         return;
     }
     exchange_advise(exchange, old);
