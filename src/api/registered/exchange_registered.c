@@ -368,19 +368,21 @@ static void find_openapi(struct exchange *exchange)
     exchange->route.place = ROUTE_REGISTERED;
 }
 
-/* The built-in resource metrics yield to an available metrics-server. */
+/* The built-in resource metrics yield to an available metrics-server, and to the probe of one. */
 static bool is_replaced(struct exchange *exchange)
 {
     const struct url *url = &exchange->url;
     struct doc doc;
 
-    if (url->segments_count < 4 || !text_is(url->segments[0], "apis") ||
+    if (url->segments_count < 3 || !text_is(url->segments[0], "apis") ||
         !text_is(url->segments[1], "metrics.k8s.io") ||
         view_is_copy(exchange->shared->window.view)) {
         return false;
     }
     doc = read_registration(exchange, url->segments[1], url->segments[2]);
-    return HAS(&doc, APIService.spec.service) && condition_is_true(&doc, "Available");
+    return HAS(&doc, APIService.spec.service) &&
+           (url->segments_count == 3 ? url_has_parameter(url, "extension")
+                                     : condition_is_true(&doc, "Available"));
 }
 
 void exchange_registered_find(struct exchange *exchange)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The controller that sets the Available condition of each APIService, according to whether its
- * Service exists and has a ready endpoint.
+ * Service exists and has a ready endpoint. If so, the leader's probe decides the condition
+ * (server/extension/extension_prober.h).
  */
 #include "base/text.h"
 #include "base/try.h"
@@ -11,6 +12,7 @@
 #include "controllers/roster.h"
 #include "controllers/status/status_condition.h"
 #include "schema/builtin.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -46,7 +48,7 @@ static void on_change(const struct change *change, const struct schema_kind *kin
 
 /* The reason and message of the Available condition. */
 struct availability {
-    const char *reason; /* "Passed" and "Local" mean available. */
+    const char *reason; /* "Local" means available. NULL: the probe decides. */
     struct doc message;
 };
 
@@ -141,7 +143,6 @@ static enum err check_availability(const struct reactor_input *input,
     }
     TRY(lookup_object(input, &key, &found, &service));
     if (TEXT_IS(&found, Service.spec.type, "ExternalName")) {
-        *out_result = (struct availability){"Passed", doc_text("all checks passed")};
         return ERR_OK;
     }
     port = find_port(&found, GET_INT(reference, ApiregistrationServiceReference.port));
@@ -162,8 +163,6 @@ static enum err check_availability(const struct reactor_input *input,
             tree_format(tree,
                 "endpoints for service/%.*s in \"%.*s\" have no addresses with port name \"%.*s\"",
                 TEXT_OF(name), TEXT_OF(namespace), TEXT_OF(GET_TEXT(port, ServicePort.name)))};
-    } else {
-        *out_result = (struct availability){"Passed", doc_text("all checks passed")};
     }
     return ERR_OK;
 }
@@ -181,18 +180,27 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
         return ERR_OK;
     }
     TRY(check_availability(input, &doc, &tree, &availability));
+    if (availability.reason == NULL) {
+        const struct doc *old = condition_find(&doc, "Available");
+
+        if (TEXT_IS(old, Condition.reason, "Passed") ||
+            TEXT_IS(old, Condition.reason, "FailedDiscoveryCheck")) {
+            return ERR_OK;
+        }
+        availability = (struct availability){
+            "FailedDiscoveryCheck", doc_text("the extension server has not responded yet")};
+    }
     after = tree_shallow(&tree, &doc);
     status_condition_set(input, &tree, &after,
         &(struct status_condition){.type = "Available",
-            .is_true = strcmp(availability.reason, "Passed") == 0 ||
-                       strcmp(availability.reason, "Local") == 0,
+            .is_true = strcmp(availability.reason, "Local") == 0,
             .reason = availability.reason,
             .message = availability.message});
     return reaction_update(out_reaction, &tree, KIND_API_SERVICE, after);
 }
 
 const struct reactor registration_reactor = {.name = "available-controller",
-    .version = 2,
+    .version = 3,
     .user = REACTOR_API_SERVER_USER,
     .is_api_server = true,
     .on_change = on_change,

@@ -58,14 +58,18 @@ static void on_discovered(void *data, const struct error *error)
 static void on_pass_due(void *data)
 {
     struct extension_collector *collector = data;
+    AUTO(view_release)
+    struct view *view = collector->options.on_view_wanted(collector->options.data);
     uint64_t now_ms = env_now_ms(collector->options.client.env), revision;
 
+    extension_prober_tick(collector->prober, view);
     if (collector->pending > 0) {
         return;
     }
     view_release(&collector->view);
     arena_reset(&collector->arena);
-    collector->view = collector->options.on_view_wanted(collector->options.data);
+    collector->view = view;
+    view = NULL;
     revision = collector->view == NULL ? 0 : sum_revisions(collector->view);
     collector->namespaces_count = collector->dependents_count = 0;
     if (revision != 0) {
@@ -100,6 +104,7 @@ enum err extension_collector_create(
     collector->options = *options;
     arena_init(&collector->arena, ARENA_MAX);
     TRY(api_client_create(&options->client, &collector->client));
+    TRY(extension_prober_create(&options->client, &collector->prober));
     TRY(env_timer_create(options->client.env, on_pass_due, collector, &collector->timer));
     env_timer_start(collector->timer, EXTENSION_COLLECTOR_PASS_MS, EXTENSION_COLLECTOR_PASS_MS);
     *out_collector = collector;
@@ -116,6 +121,7 @@ void extension_collector_destroy(struct extension_collector **pointer)
         return;
     }
     api_resources_destroy(&collector->resources);
+    extension_prober_destroy(&collector->prober);
     api_client_destroy(&collector->client);
     env_timer_destroy(&collector->timer);
     view_release(&collector->view);

@@ -6,7 +6,7 @@
  * API. It empties each terminating namespace in the extensions, and then sets the namespace's
  * condition NamespaceExtensionContentRemaining to False, for which the namespace controller waits.
  * It also scans the state for objects with an owner in an extension, and deletes them when that
- * owner is gone.
+ * owner is gone. Its timer also drives the probes (extension_prober.h).
  *
  * Owner    create/destroy.
  * Thread   loop thread. Nothing is done while the cluster has no APIService with a Service.

@@ -10,12 +10,14 @@
 
 #include "api/client/api_resources.h"
 #include "server/extension/extension_collector.h"
+#include "server/extension/extension_prober.h"
 
 enum { COLLECTOR_NAMESPACES_MAX = 8, COLLECTOR_DEPENDENTS_MAX = 128 };
 
 struct extension_collector {
     struct extension_collector_options options;
     struct api_client *client;
+    struct extension_prober *prober;
     struct env_timer *timer;
     struct api_resources *resources;
     uint64_t discovered_ms;       /* When discovery completed; 0 until then. */

@@ -6,6 +6,7 @@
 """
 
 import json
+import subprocess
 import uuid
 
 from tests.e2e.server_group import expect, wait_for
@@ -49,6 +50,11 @@ class Extension(webhook_server.Handler):
         path = self.path.split("/")[1:]
         self.server.things.pop((path[4], path[6]), None)
         self.reply({})
+
+
+class Failing(webhook_server.Handler):
+    def do_GET(self):
+        self.send(500, b"{}")
 
 
 def register(cluster, group, service, port=443):
@@ -96,6 +102,9 @@ def collects_with_an_extension(cluster):
     wait_for("an object with another owner stays", lambda: len(cluster.call(
         "GET", CORE + "configmaps/stays-gone")["metadata"]["ownerReferences"]) == 1)
     expect(cluster.exists(CORE + "configmaps/stays"), "an object whose owner exists stays")
+    server.RequestHandlerClass = Failing
+    cluster.k("wait", "--for=condition=Available=False", "apiservice/v1.ext.example.com",
+              "--timeout=180s")
     cluster.call("DELETE", API_SERVICES + "/v1.ext.example.com")
 
 
@@ -109,15 +118,18 @@ def an_unavailable_extension_keeps_a_namespace(cluster):
     wait_for("the namespace is gone", lambda: not cluster.exists(path))
 
 
-def an_endpoint_slice_makes_an_extension_available(cluster):
+def an_endpoint_of_a_slice_is_probed(cluster):
     ports = [{"name": "https", "port": 443}]
+    subprocess.run(["ip", "address", "add", "192.0.2.1", "dev", "lo"], check=True)
     cluster.call("POST", CORE + "services", {"metadata": {"name": "sliced"},
                                              "spec": {"ports": ports}})
     register(cluster, "sliced.example.com", "sliced")
     cluster.call("POST", "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", {
         "metadata": {"name": "sliced", "labels": {"kubernetes.io/service-name": "sliced"}},
         "addressType": "IPv4", "ports": ports, "endpoints": [{"addresses": ["192.0.2.1"]}]})
-    cluster.k("wait", "--for=condition=Available", "apiservice/v1.sliced.example.com")
+    found = wait_for("the probe has failed", lambda: "discovery request" in (one := condition(
+        cluster, API_SERVICES + "/v1.sliced.example.com", "Available")).get("message", "") and one)
+    expect((found["status"], found["reason"]) == ("False", "FailedDiscoveryCheck"), found)
     cluster.call("DELETE", API_SERVICES + "/v1.sliced.example.com")
 
 
@@ -191,5 +203,5 @@ def controllers_keep_the_conditions_of_others(cluster):
 
 webhook_cluster.main(1, [
     collects_with_an_extension, an_unavailable_extension_keeps_a_namespace,
-    an_endpoint_slice_makes_an_extension_available, a_namespace_names_the_webhook_that_keeps_it,
+    an_endpoint_of_a_slice_is_probed, a_namespace_names_the_webhook_that_keeps_it,
     a_webhook_names_the_pods_of_a_controller, controllers_keep_the_conditions_of_others])

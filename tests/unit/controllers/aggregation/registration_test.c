@@ -15,7 +15,7 @@ static void assert_available(const char *status, const char *reason)
     assert_string_equal(crew_rig_text(&rig, &doc, "status.conditions.0.reason"), reason);
 }
 
-TEST(a_registration_is_available_with_a_pod_behind_its_service)
+TEST(a_registration_awaits_the_probe_once_a_pod_is_behind_its_service)
 {
     static const struct reactor *const reactors[] = {&registration_reactor};
 
@@ -34,7 +34,7 @@ TEST(a_registration_is_available_with_a_pod_behind_its_service)
     assert_available("False", "MissingEndpoints");
     crew_rig_put(&rig, "{apiVersion: v1, kind: Endpoints, metadata: {name: adapter}, subsets: "
                        "[{addresses: [{ip: 192.0.2.1}], ports: [{name: https, port: 6443}]}]}");
-    assert_available("True", "Passed");
+    assert_available("False", "FailedDiscoveryCheck");
     crew_rig_drop(&rig, "endpoints", "adapter");
     assert_available("False", "MissingEndpoints");
     assert_int_equal(rig.failures, 0);
