@@ -7,6 +7,7 @@
 #include "api/list/exchange_candidates.h"
 #include "api/list/exchange_choice.h"
 #include "api/list/exchange_neighbour.h"
+#include "api/watch/exchange_renewals.h"
 #include "api/watch/exchange_shared_events.h"
 #include "api/watch/exchange_watch_limits.h"
 #include "api/watch/watch_memory.h"
@@ -64,7 +65,7 @@ static enum err write_event(
 }
 
 /* The sink may ask for more before it returns, which could end and free the watch. */
-static void send_event(struct exchange *exchange, const struct buffer *event)
+void exchange_watch_send(struct exchange *exchange, const struct buffer *event)
 {
     exchange->watch.is_busy = true;
     exchange->sink->on_streamed(exchange->sink_data, buffer_bytes(event));
@@ -80,7 +81,7 @@ static void end_with(struct exchange *exchange, struct failure failure)
     buffer_init(&event, EVENT_MAX);
     if (failure_doc(&failure, &exchange->watch.arena, &doc) == ERR_OK &&
         write_event(exchange, "ERROR", &doc, &event) == ERR_OK) {
-        send_event(exchange, &event);
+        exchange_watch_send(exchange, &event);
     }
     end_stream(exchange);
 }
@@ -116,7 +117,7 @@ static bool is_plain(const struct exchange *exchange)
            exchange->watch.selector.name.size == 0;
 }
 
-static enum err add_event(
+enum err exchange_watch_add_event(
     struct exchange *exchange, const char *type, const struct doc *doc, struct buffer *out)
 {
     struct doc object;
@@ -131,7 +132,7 @@ static enum err add_told(struct exchange *exchange, const char *type, const stru
 {
     enum err err = exchange_unseal(exchange, object, &exchange->watch.arena, doc);
 
-    return err == ERR_OK ? add_event(exchange, type, doc, out) : err;
+    return err == ERR_OK ? exchange_watch_add_event(exchange, type, doc, out) : err;
 }
 
 static enum err add_bookmark(
@@ -155,7 +156,8 @@ static enum err add_bookmark(
     tree_set(
         &tree, &doc, "apiVersion", doc_string(object_doc_version(kind, &exchange->watch.arena)));
     tree_set(&tree, &doc, "metadata", metadata);
-    return tree.err == ERR_OK ? add_event(exchange, "BOOKMARK", &doc, out) : tree.err;
+    return tree.err == ERR_OK ? exchange_watch_add_event(exchange, "BOOKMARK", &doc, out)
+                              : tree.err;
 }
 
 /* -- The state as events ----------------------------------------------------------------------- */
@@ -682,7 +684,7 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
         watch->bookmark_ms = exchange_watch_next_bookmark(watch, now_ms);
         if (watch->revision > watch->start_revision &&
             add_bookmark(exchange, watch->revision, false, &event) == ERR_OK) {
-            send_event(exchange, &event);
+            exchange_watch_send(exchange, &event);
         }
     }
     if (now_ms >= watch->deadline_ms || exchange_watch_is_cut_off(exchange)) {
@@ -692,6 +694,8 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
         exchange_watch_advance(exchange);
     } else if (event.size > 0 || watch->awaits_memory) {
         exchange_watch_advance(exchange);
+    } else {
+        exchange_renewals_tick(exchange);
     }
 }
 
@@ -828,5 +832,6 @@ void exchange_watch_deinit(struct exchange *exchange)
         }
         list_remove(&exchange->watch.link);
         arena_deinit(&exchange->watch.arena);
+        object_map_deinit(&exchange->watch.renewed);
     }
 }
