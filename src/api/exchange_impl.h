@@ -292,12 +292,6 @@ struct doc exchange_table_columns(struct exchange *exchange, struct tree *tree);
 MUST_USE enum err exchange_write_list_head(struct exchange *exchange, struct buffer *out);
 
 extern const struct watch_dispatch_ops exchange_watch_ops;
-
-/* Append an event, and pass events to the client. ERR_TOO_BIG, ERR_NO_MEMORY. */
-MUST_USE enum err exchange_watch_add_event(
-    struct exchange *exchange, const char *type, const struct doc *doc, struct buffer *out);
-void exchange_watch_send(struct exchange *exchange, const struct buffer *event);
-
 void exchange_watch_deinit(struct exchange *exchange);
 void exchange_watch_advance(struct exchange *exchange);
 void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms);

@@ -46,6 +46,13 @@ struct exchange_watch {
     bool is_busy;              /* Events are being passed to the connection. */
 };
 
+struct exchange;
+
+/* Append an event, and pass events to the client. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err exchange_watch_add_event(
+    struct exchange *exchange, const char *type, const struct doc *doc, struct buffer *out);
+void exchange_watch_send(struct exchange *exchange, const struct buffer *event);
+
 /* The parsed query parameters of a list or watch. */
 struct exchange_list {
     struct exchange_selector selector;
