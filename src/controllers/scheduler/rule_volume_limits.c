@@ -11,7 +11,7 @@
 #include "controllers/volume/volume_needs.h"
 #include "schema/field/field.h"
 #include "state/object_peek.h"
-#include "state/storage/storage_class.h"
+#include "writer/admission/storage_class.h"
 
 /* -- Filter: per-node volume limits of CSI drivers --------------------------------------------- */
 

@@ -14,7 +14,7 @@
 #include "schema/storage/claim_source.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
-#include "state/storage/storage_class.h"
+#include "writer/admission/storage_class.h"
 
 /* -- Reading ----------------------------------------------------------------------------------- */
 

@@ -24,8 +24,8 @@
 #include "schema/storage/claim_source.h"
 #include "state/object_peek.h"
 #include "state/occupancy.h"
-#include "state/storage/storage_class.h"
 #include "writer/admission/admission_volume.h"
+#include "writer/admission/storage_class.h"
 
 enum {
     PICK_MAX = 64 << 20,

@@ -5,7 +5,7 @@
 #include "base/text_match.h"
 #include "controllers/pod_facts.h"
 #include "history/rollback/scope/rollback_owner.h"
-#include "state/storage/storage_class.h"
+#include "writer/admission/storage_class.h"
 
 static const struct breakage_finding unschedulable = {.check = "PodUnschedulable"};
 

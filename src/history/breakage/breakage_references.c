@@ -4,7 +4,7 @@
 
 #include "base/text_match.h"
 #include "controllers/autoscaler/autoscaler_reference.h"
-#include "state/storage/storage_class.h"
+#include "writer/admission/storage_class.h"
 
 void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent)
 {

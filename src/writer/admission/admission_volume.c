@@ -7,9 +7,9 @@
 #include "schema/field/field.h"
 #include "schema/quantity.h"
 #include "schema/storage/claim_source.h"
-#include "state/storage/storage_class.h"
 #include "state/view_resource.h"
 #include "writer/admission/class/admission_class.h"
+#include "writer/admission/storage_class.h"
 #include "writer/admission/trash_retention.h"
 
 /* Add the finalizer unless the object has it. */

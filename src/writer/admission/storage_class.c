@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "state/storage/storage_class.h"
+#include "writer/admission/storage_class.h"
 
 #include "base/pack.h"
 #include "base/text.h"

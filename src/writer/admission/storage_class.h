@@ -5,8 +5,8 @@
  * Owner    results point into the object or document.
  * Thread   any: pure functions.
  */
-#ifndef STATE_STORAGE_STORAGE_CLASS_H
-#define STATE_STORAGE_STORAGE_CLASS_H
+#ifndef WRITER_ADMISSION_STORAGE_CLASS_H
+#define WRITER_ADMISSION_STORAGE_CLASS_H
 
 #include "base/doc.h"
 #include "state/view.h"

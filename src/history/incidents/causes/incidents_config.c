@@ -11,7 +11,7 @@
 #include "schema/field/field.h"
 #include "schema/label_selector.h"
 #include "state/object_peek.h"
-#include "state/storage/storage_class.h"
+#include "writer/admission/storage_class.h"
 
 /* -- Weights ----------------------------------------------------------------------------------- */
 
