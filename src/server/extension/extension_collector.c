@@ -40,6 +40,16 @@ static void start_requests(struct extension_collector *collector)
     for (unsigned i = 0; i < collector->dependents_count; i++) {
         extension_check_owners(collector, collector->dependents[i]);
     }
+    if (collector->sweep.is_running) {
+        extension_start_sweep(collector);
+    }
+}
+
+static bool is_local(void *data, const struct api_resource *resource)
+{
+    const struct extension_collector *collector = data;
+
+    return extension_find_service(collector->view, resource->group, resource->version) == NULL;
 }
 
 static void on_discovered(void *data, const struct error *error)
@@ -67,6 +77,7 @@ static void on_pass_due(void *data)
         return;
     }
     view_release(&collector->view);
+    map_deinit(&collector->sweep.living);
     arena_reset(&collector->arena);
     collector->view = view;
     view = NULL;
@@ -76,7 +87,11 @@ static void on_pass_due(void *data)
         extension_find_namespaces(collector);
         extension_find_dependents(collector);
     }
-    if (collector->namespaces_count + collector->dependents_count == 0) {
+    collector->sweep = (struct extension_sweep){
+        .is_running = revision != 0 && now_ms >= collector->sweep_due_ms, .begun_ms = now_ms};
+    if (collector->sweep.is_running) {
+        collector->sweep_due_ms = now_ms + EXTENSION_COLLECTOR_SWEEP_MS;
+    } else if (collector->namespaces_count + collector->dependents_count == 0) {
         view_release(&collector->view);
         return;
     }
@@ -88,8 +103,11 @@ static void on_pass_due(void *data)
     api_resources_destroy(&collector->resources);
     collector->discovered_ms = 0;
     collector->discovered_revision = revision;
-    collector->pending += api_resources_create(collector->client, on_discovered, collector,
-                              &collector->resources) == ERR_OK;
+    if (api_resources_create(collector->client, on_discovered, collector, &collector->resources) ==
+        ERR_OK) {
+        api_resources_skip(collector->resources, is_local);
+        collector->pending++;
+    }
 }
 
 enum err extension_collector_create(
@@ -125,6 +143,8 @@ void extension_collector_destroy(struct extension_collector **pointer)
     api_client_destroy(&collector->client);
     env_timer_destroy(&collector->timer);
     view_release(&collector->view);
+    map_deinit(&collector->sweep.living);
+    buffer_deinit(&collector->terminating);
     arena_deinit(&collector->arena);
     free(collector);
 }

@@ -6,7 +6,8 @@
  * API. It empties each terminating namespace in the extensions, and then sets the namespace's
  * condition NamespaceExtensionContentRemaining to False, for which the namespace controller waits.
  * It also scans the state for objects with an owner in an extension, and deletes them when that
- * owner is gone. Its timer also drives the probes (extension_prober.h).
+ * owner is gone. A sweep lists the extensions' own objects, treats them in the same way, and ends
+ * their foreground and orphan deletions. Its timer also drives the probes (extension_prober.h).
  *
  * Owner    create/destroy.
  * Thread   loop thread. Nothing is done while the cluster has no APIService with a Service.
@@ -20,6 +21,7 @@
 #include "state/view.h"
 
 #define EXTENSION_COLLECTOR_PASS_MS 1000
+#define EXTENSION_COLLECTOR_SWEEP_MS 10000 /* Or ten times the duration of the last sweep. */
 #define EXTENSION_COLLECTOR_SCAN_MAX 2000
 
 struct extension_collector;

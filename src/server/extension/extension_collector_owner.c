@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Collects the objects whose owner in an extension API server is gone. */
+/* Collects the objects whose owner in an extension API server is gone or waits for them. */
 #include "server/extension/extension_collector_impl.h"
 
 #include "api/http/url.h"
@@ -11,13 +11,14 @@
 #include "state/object_doc.h"
 #include "state/object_peek.h"
 #include "state/registry/type_registry.h"
+#include "state/view_owner.h"
 
 /* The lookup of one owner of one object. */
 struct owner_check {
     struct extension_collector *collector;
-    const struct object *dependent;
-    struct bytes name;
-    char uid[UUID_TEXT_SIZE + 1];
+    const struct object *stored; /* The dependent; NULL if it is `listed`. */
+    const struct extension_object *listed;
+    struct bytes uid;
 };
 
 static bool is_in_extension(const struct view *view, const struct object_owner *owner)
@@ -80,75 +81,133 @@ static const char *path_of(const struct api_resource *resource, struct bytes nam
         .base;
 }
 
-static void on_collected(void *data, const struct api_outcome *outcome)
+static void on_changed(void *data, const struct api_outcome *outcome)
 {
-    const struct owner_check *check = data;
+    struct extension_collector *collector = data;
 
-    if (outcome->result != ERR_OK && outcome->result != ERR_NOT_FOUND &&
-        outcome->result != ERR_CONFLICT) {
-        trace(TRACE_WARNING, "extensions", "cannot collect a dependent of %.*s: %s",
-            TEXT_OF(check->name), outcome->text);
+    if (outcome->result == ERR_OK) {
+        collector->sweep_due_ms = collector->terminating.size > 0 ? 0 : collector->sweep_due_ms;
+    } else if (outcome->result != ERR_NOT_FOUND && outcome->result != ERR_CONFLICT) {
+        trace(TRACE_WARNING, "extensions", "cannot collect an object: %s", outcome->text);
     }
-    check->collector->pending--;
+    collector->pending--;
 }
 
-/* Delete the dependent object, or just remove the ownerReference if it has other owners. Both
- * requests have a resourceVersion precondition. */
-static void collect(struct owner_check *check)
+static struct doc preconditions_of(struct tree *tree, const struct extension_object *object)
 {
-    struct extension_collector *collector = check->collector;
-    struct doc doc, body = doc_object(), metadata = doc_object(), others = doc_array();
-    const struct schema_kind *kind;
-    const struct doc *owners;
-    struct object_key key;
-    struct tree tree;
+    struct doc result = doc_object();
 
-    if (object_key_decode(object_key_encoded(check->dependent), &key) != ERR_OK ||
-        (kind = registry_kind_of(collector->view, &key)) == NULL || kind->is_independent ||
-        object_doc_of(check->dependent, kind, 0, &collector->arena, &doc) != ERR_OK) {
-        return;
+    tree_set_some(tree, &result, "uid", GET_TEXT(&object->metadata, ObjectMeta.uid));
+    tree_set_some(
+        tree, &result, "resourceVersion", GET_TEXT(&object->metadata, ObjectMeta.resourceVersion));
+    return result;
+}
+
+static void send_change(struct extension_collector *collector,
+    const struct extension_object *object, struct api_ask ask)
+{
+    ask.target = path_of(object->resource, GET_TEXT(&object->metadata, ObjectMeta.namespace),
+        GET_TEXT(&object->metadata, ObjectMeta.name), &collector->arena);
+    ask.on_answered = on_changed;
+    ask.data = collector;
+    (void)extension_send(collector, &ask);
+}
+
+void extension_patch_metadata(struct extension_collector *collector,
+    const struct extension_object *object, const char *member, struct doc list)
+{
+    struct tree tree = {.arena = &collector->arena};
+    struct doc body = doc_object(), metadata = preconditions_of(&tree, object);
+
+    tree_set(&tree, &metadata, member, list.count > 0 ? list : doc_null());
+    SET_FIELD(&tree, &body, Object.metadata, metadata);
+    if (tree.err == ERR_OK) {
+        send_change(collector, object,
+            (struct api_ask){
+                .method = "PATCH", .content_type = API_CLIENT_MERGE_PATCH, .body = &body});
     }
-    tree_init(&tree, &collector->arena);
-    owners = GET(&doc, Object.metadata.ownerReferences);
-    FOR_EACH (owner, owners) {
-        if (!TEXT_IS(owner, OwnerReference.uid, check->uid)) {
-            tree_append(&tree, &others, *owner);
+}
+
+bool extension_waits_with(const struct doc *metadata, const char *finalizer)
+{
+    const struct doc name = doc_text(finalizer);
+
+    return HAS(metadata, ObjectMeta.deletionTimestamp) &&
+           tree_has(GET_LIST(metadata, ObjectMeta.finalizers), &name);
+}
+
+/* Delete the dependent, or just remove the ownerReference if it has other owners or is orphaned.
+ * `owner` is the metadata of an owner that waits; NULL if it is gone. */
+static void collect(const struct owner_check *check, const struct extension_object *dependent,
+    const struct doc *owner)
+{
+    struct tree tree = {.arena = &check->collector->arena};
+    struct doc body = doc_object(), others = doc_array();
+
+    FOR_EACH (reference, GET_LIST(&dependent->metadata, ObjectMeta.ownerReferences)) {
+        if (!bytes_are_equal(GET_TEXT(reference, OwnerReference.uid), check->uid)) {
+            tree_append(&tree, &others, *reference);
         }
     }
-    tree_set_some(
-        &tree, &metadata, "resourceVersion", GET_TEXT(&doc, Object.metadata.resourceVersion));
-    if (others.count > 0) {
-        SET_FIELD(&tree, &metadata, ObjectMeta.ownerReferences, others);
+    SET_FIELD(&tree, &body, DeleteOptions.preconditions, preconditions_of(&tree, dependent));
+    /* An owner that has owners itself may be in a cycle, whose members would wait for each other.
+     */
+    if (owner != NULL && !HAS(owner, ObjectMeta.ownerReferences)) {
+        SET_FIELD(&tree, &body, DeleteOptions.propagationPolicy, doc_text("Foreground"));
     }
-    tree_set(&tree, &body, others.count > 0 ? "metadata" : "preconditions", metadata);
-    if (tree.err == ERR_OK) {
-        const struct api_resource resource = {.group = key.group,
-            .version = bytes_of_string(kind->version),
-            .plural = key.resource,
-            .is_namespaced = kind->is_namespaced};
-
-        (void)extension_send(
-            collector, &(struct api_ask){.method = others.count > 0 ? "PATCH" : "DELETE",
-                           .target = path_of(&resource, key.namespace, key.name, tree.arena),
-                           .content_type = others.count > 0 ? API_CLIENT_MERGE_PATCH : NULL,
-                           .body = &body,
-                           .on_answered = on_collected,
-                           .data = check});
+    if (tree.err != ERR_OK) {
+        return;
+    }
+    if (others.count > 0 || extension_waits_with(owner, COLLECTOR_ORPHAN)) {
+        extension_patch_metadata(check->collector, dependent, "ownerReferences", others);
+    } else if (!HAS(&dependent->metadata, ObjectMeta.deletionTimestamp)) {
+        send_change(
+            check->collector, dependent, (struct api_ask){.method = "DELETE", .body = &body});
     }
 }
 
-/* Garbage-collect the dependent if its owner is gone or has a new UID. A generic 404 does not
- * count, because the extension server may not have registered its routes yet. */
+static void collect_stored(const struct owner_check *check, const struct doc *owner)
+{
+    struct extension_collector *collector = check->collector;
+    const struct schema_kind *kind;
+    struct api_resource resource;
+    struct object_key key;
+    struct doc doc;
+
+    if (object_key_decode(object_key_encoded(check->stored), &key) != ERR_OK ||
+        (kind = registry_kind_of(collector->view, &key)) == NULL || kind->is_independent ||
+        object_doc_of(check->stored, kind, 0, &collector->arena, &doc) != ERR_OK) {
+        return;
+    }
+    resource = (struct api_resource){.group = key.group,
+        .version = bytes_of_string(kind->version),
+        .plural = key.resource,
+        .is_namespaced = kind->is_namespaced};
+    collect(check,
+        &(struct extension_object){.resource = &resource, .metadata = *GET(&doc, Object.metadata)},
+        owner);
+}
+
+/* The owner is gone if it is not found or has a new UID. A generic 404 does not count, because the
+ * extension server may not have registered its routes yet. */
 static void on_owner_read(void *data, const struct api_outcome *outcome)
 {
-    struct owner_check *check = data;
-    struct bytes uid = GET_TEXT(outcome->doc, Object.metadata.uid);
-    bool is_missing =
-        outcome->result == ERR_NOT_FOUND && TEXT_IS(outcome->doc, Status.reason, "NotFound") &&
-        !text_begins(GET_TEXT(outcome->doc, Status.message), "the server could not find");
+    const struct owner_check *check = data;
+    const struct doc *owner = outcome->result == ERR_OK ? GET(outcome->doc, Object.metadata) : NULL;
+    struct bytes uid = GET_TEXT(owner, ObjectMeta.uid);
+    bool is_gone =
+        (outcome->result == ERR_NOT_FOUND && TEXT_IS(outcome->doc, Status.reason, "NotFound") &&
+            !text_begins(GET_TEXT(outcome->doc, Status.message), "the server could not find")) ||
+        (uid.size > 0 && !bytes_are_equal(uid, check->uid));
 
-    if (is_missing || (outcome->result == ERR_OK && uid.size > 0 && !text_is(uid, check->uid))) {
-        collect(check);
+    if (is_gone || extension_waits_with(owner, COLLECTOR_ORPHAN) ||
+        extension_waits_with(owner, COLLECTOR_FOREGROUND)) {
+        owner = is_gone ? NULL : owner;
+        if (check->stored != NULL) {
+            collect_stored(check, owner);
+        } else {
+            collect(check, check->listed, owner);
+        }
     }
     check->collector->pending--;
 }
@@ -169,35 +228,56 @@ static const struct api_resource *find_resource(
     return NULL;
 }
 
+static void check_owner(
+    struct owner_check wanted, const struct object_owner *owner, struct bytes namespace)
+{
+    struct extension_collector *collector = wanted.collector;
+    const struct api_resource *resource =
+        is_in_extension(collector->view, owner) ? find_resource(collector, owner) : NULL;
+    struct owner_check *check;
+
+    if (resource == NULL || (resource->is_namespaced && namespace.size == 0) ||
+        wanted.uid.size == 0 || (check = arena_alloc(&collector->arena, sizeof *check)) == NULL) {
+        return;
+    }
+    *check = wanted;
+    (void)extension_send(
+        collector, &(struct api_ask){.method = "GET",
+                       .target = path_of(resource, namespace, owner->name, &collector->arena),
+                       .on_answered = on_owner_read,
+                       .data = check});
+}
+
 void extension_check_owners(struct extension_collector *collector, const struct object *dependent)
 {
     struct object_owner owners[OBJECT_PEEK_OWNERS_MAX];
     uint32_t count = object_peek_owners(dependent, owners);
-    struct object_key key;
 
-    if (object_key_decode(object_key_encoded(dependent), &key) != ERR_OK) {
-        return;
-    }
     for (uint32_t i = 0; i < count; i++) {
-        const struct api_resource *resource = is_in_extension(collector->view, &owners[i])
-                                                  ? find_resource(collector, &owners[i])
-                                                  : NULL;
-        struct owner_check *check;
+        char uid[UUID_TEXT_SIZE + 1];
 
-        if (resource == NULL || (resource->is_namespaced && key.namespace.size == 0)) {
-            continue;
+        uuid_write(owners[i].uid, uid);
+        check_owner((struct owner_check){.collector = collector,
+                        .stored = dependent,
+                        .uid = text_format(&collector->arena, "%s", uid)},
+            &owners[i], object_namespace(dependent));
+    }
+}
+
+void extension_check_listed(
+    struct extension_collector *collector, const struct extension_object *dependent)
+{
+    FOR_EACH (reference, GET_LIST(&dependent->metadata, ObjectMeta.ownerReferences)) {
+        const struct object_owner owner = {
+            .version = GET_TEXT(reference, OwnerReference.apiVersion),
+            .kind = GET_TEXT(reference, OwnerReference.kind),
+            .name = GET_TEXT(reference, OwnerReference.name)};
+        const struct bytes uid = GET_TEXT(reference, OwnerReference.uid);
+
+        if (map_get(&collector->sweep.living, uid) == NULL) {
+            check_owner(
+                (struct owner_check){.collector = collector, .listed = dependent, .uid = uid},
+                &owner, GET_TEXT(&dependent->metadata, ObjectMeta.namespace));
         }
-        check = arena_alloc(&collector->arena, sizeof *check);
-        if (check == NULL) {
-            return;
-        }
-        *check = (struct owner_check){
-            .collector = collector, .dependent = dependent, .name = owners[i].name};
-        uuid_write(owners[i].uid, check->uid);
-        (void)extension_send(collector,
-            &(struct api_ask){.method = "GET",
-                .target = path_of(resource, key.namespace, check->name, &collector->arena),
-                .on_answered = on_owner_read,
-                .data = check});
     }
 }

@@ -16,18 +16,23 @@ from tests.e2e.webhooks.webhook_cluster import rule
 CORE = "/api/v1/namespaces/default/"
 API_SERVICES = "/apis/apiregistration.k8s.io/v1/apiservices"
 KIND = {"group": "ext.example.com", "version": "v1", "kind": "Thing"}
+FINALIZERS = {"Foreground": ["foregroundDeletion"], "Orphan": ["orphan"]}
 
 
 class Extension(webhook_server.Handler):
-    """Serves the things in `server.things`, a map from namespace and name to a uid."""
+    """Serves the things in `server.things`, a map from namespace and name to further metadata.
+
+    It stands in for a server of k8s.io/apiserver, and deletes like one.
+    """
 
     def reply(self, body, code=200):
         self.send(code, json.dumps(body).encode())
 
     def do_GET(self):
-        path = self.path.partition("?")[0].split("/")[1:]
-        things = {key: {"metadata": {"name": key[1], "uid": uid}}
-                  for key, uid in self.server.things.items()}
+        path, _, query = self.path.partition("?")
+        path = path.split("/")[1:]
+        things = {key: {"metadata": {"namespace": key[0], "name": key[1], **metadata}}
+                  for key, metadata in sorted(self.server.things.copy().items())}
         if path[0] == "openapi":
             self.reply({"openapi": "3.0.0", "info": {"title": "things", "version": "1"}, "paths": {
                 "/apis/ext.example.com/v1/things": {
@@ -39,6 +44,10 @@ class Extension(webhook_server.Handler):
             self.reply({"kind": "APIResourceList", "groupVersion": "ext.example.com/v1",
                         "resources": [{"name": "things", "kind": "Thing", "namespaced": True,
                                        "verbs": ["get", "list", "watch", "delete"]}]})
+        elif len(path) == 4:  # In pages of two.
+            start = int(query.partition("continue=")[2] or 0)
+            self.reply({"items": list(things.values())[start:start + 2], "metadata": {
+                "continue": str(start + 2) if start + 2 < len(things) else ""}})
         elif len(path) == 6:
             self.reply({"items": [one for key, one in things.items() if key[0] == path[4]]})
         elif (path[4], path[6]) in things:
@@ -46,10 +55,26 @@ class Extension(webhook_server.Handler):
         else:
             self.reply({"kind": "Status", "reason": "NotFound", "message": "not found"}, 404)
 
-    def do_DELETE(self):
+    def change(self, update):
         path = self.path.split("/")[1:]
-        self.server.things.pop((path[4], path[6]), None)
+        body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
+        metadata = self.server.things.get((path[4], path[6]), {})
+        metadata = {key: value for key, value in {**metadata, **update(body, metadata)}.items()
+                    if value}
+        if "deletionTimestamp" in metadata and "finalizers" not in metadata:
+            self.server.things.pop((path[4], path[6]), None)
+        elif "uid" in metadata:
+            self.server.things[path[4], path[6]] = metadata
         self.reply({})
+
+    def do_DELETE(self):
+        self.change(lambda body, metadata: {
+            "deletionTimestamp": "2026-01-01T00:00:00Z",
+            "finalizers": metadata.get("finalizers", []) + FINALIZERS.get(
+                body.get("propagationPolicy"), [])})
+
+    def do_PATCH(self):
+        self.change(lambda body, _: body["metadata"])
 
 
 class Failing(webhook_server.Handler):
@@ -74,12 +99,63 @@ def delete_namespace(cluster, name):
     return "/api/v1/namespaces/" + name
 
 
+def deletes_the_objects_of_an_extension(cluster, things):
+    def owned_by(*names):
+        return [{"apiVersion": "ext.example.com/v1", "kind": "Thing", "name": name,
+                 "uid": str(uuid.uuid5(uuid.NAMESPACE_DNS, name)), "blockOwnerDeletion": True}
+                for name in names]
+
+    def add(name, *owners, **more):
+        things["default", name] = {"uid": owned_by(name)[0]["uid"], **more}
+        if owners:
+            things["default", name]["ownerReferences"] = owned_by(*owners)
+
+    def has(*names):
+        return [name for name in names if ("default", name) in things]
+
+    def delete(name, policy):
+        cluster.call("DELETE", "/apis/ext.example.com/v1/namespaces/default/things/" + name,
+                     {"propagationPolicy": policy})
+
+    for name in "background", "foreground", "orphan", "lives":
+        add(name)
+        add("of-" + name, name)
+        cluster.call("POST", CORE + "configmaps", {"metadata": {
+            "name": "of-" + name, "ownerReferences": owned_by(name)}})
+    add("held", "of-foreground", finalizers=["example.com/hold"])
+    add("shared", "background", "lives")
+    add("cycle-a")
+    add("cycle-b", "cycle-a")
+    add("cycle-a", "cycle-b")
+    register(cluster, "down.example.com", "absent")
+    for name, policy in (("background", "Background"), ("foreground", "Foreground"),
+                         ("orphan", "Orphan"), ("cycle-a", "Foreground")):
+        delete(name, policy)
+    wait_for("the dependents are deleted", lambda: (
+        not has("of-background", "cycle-a", "cycle-b") and
+        not any(cluster.exists(CORE + "configmaps/of-" + one)
+                for one in ("background", "foreground")) and
+        "deletionTimestamp" in things["default", "held"]))
+    expect(len(has("foreground", "of-foreground")) == 2, "owners wait for a dependent")
+    del things["default", "held"]
+    wait_for("the foreground deletion ends", lambda: not has("foreground", "of-foreground"))
+    expect(has("orphan"), "orphaning waits while an extension cannot be listed")
+    cluster.call("DELETE", API_SERVICES + "/v1.down.example.com")
+    wait_for("the orphan deletion ends", lambda: not has("orphan"))
+    for metadata in (things["default", "of-orphan"],
+                     cluster.call("GET", CORE + "configmaps/of-orphan")["metadata"]):
+        expect("ownerReferences" not in metadata, metadata)
+    expect(things["default", "shared"]["ownerReferences"] == owned_by("lives"), things)
+    expect(has("of-lives") and cluster.exists(CORE + "configmaps/of-lives"), things)
+
+
 def collects_with_an_extension(cluster):
     server = webhook_server.Server(cluster.folder + "/webhook", ("127.0.0.1", 0))
     server.RequestHandlerClass = Extension
     uids = {name: str(uuid.uuid4()) for name in ("stays", "gone", "replaced")}
-    server.things = {("tenant", "one"): "1", ("tenant", "two"): "2",
-                     ("default", "stays"): uids["stays"], ("default", "replaced"): "other"}
+    server.things = {key: {"uid": uid} for key, uid in {
+        ("tenant", "one"): "1", ("tenant", "two"): "2", ("default", "stays"): uids["stays"],
+        ("default", "replaced"): "other"}.items()}
     server.start()
     cluster.call("POST", CORE + "services", {"metadata": {"name": "ext"}, "spec": {
         "type": "ExternalName", "externalName": "localhost"}})
@@ -102,6 +178,7 @@ def collects_with_an_extension(cluster):
     wait_for("an object with another owner stays", lambda: len(cluster.call(
         "GET", CORE + "configmaps/stays-gone")["metadata"]["ownerReferences"]) == 1)
     expect(cluster.exists(CORE + "configmaps/stays"), "an object whose owner exists stays")
+    deletes_the_objects_of_an_extension(cluster, server.things)
     server.RequestHandlerClass = Failing
     cluster.k("wait", "--for=condition=Available=False", "apiservice/v1.ext.example.com",
               "--timeout=180s")
