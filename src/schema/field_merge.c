@@ -147,10 +147,17 @@ static bool is_in(const struct doc *set)
 }
 
 static struct doc take_out(struct tree *tree, const struct field_shape *shape,
-    const struct doc *doc, const struct doc *set);
+    const struct doc *doc, const struct doc *set, bool drops_emptied);
+
+static bool is_emptied(
+    const struct field_shape *shape, const struct doc *before, const struct doc *after)
+{
+    return shape->form == FIELD_STRUCT && !shape->object->is_custom && tree_count(before) > 0 &&
+           tree_count(after) == 0;
+}
 
 static struct doc take_members(struct tree *tree, const struct field_shape *shape,
-    const struct doc *doc, const struct doc *set)
+    const struct doc *doc, const struct doc *set, bool drops_emptied)
 {
     struct doc made = doc_object();
 
@@ -161,15 +168,19 @@ static struct doc take_members(struct tree *tree, const struct field_shape *shap
         if (below == NULL || !field_shape_below(shape, key, &shape_below)) {
             tree_set_bytes(tree, &made, key, doc->members[i].value);
         } else if (!is_in(below)) {
-            tree_set_bytes(
-                tree, &made, key, take_out(tree, &shape_below, &doc->members[i].value, below));
+            const struct doc *value = &doc->members[i].value;
+            struct doc rest = take_out(tree, &shape_below, value, below, drops_emptied);
+
+            if (!drops_emptied || !is_emptied(&shape_below, value, &rest)) {
+                tree_set_bytes(tree, &made, key, rest);
+            }
         }
     }
     return made;
 }
 
 static struct doc take_elements(struct tree *tree, const struct field_shape *shape,
-    const struct doc *doc, const struct doc *set)
+    const struct doc *doc, const struct doc *set, bool drops_emptied)
 {
     struct field_shape shape_below = field_shape_of_element(shape);
     struct doc made = doc_array();
@@ -180,7 +191,8 @@ static struct doc take_elements(struct tree *tree, const struct field_shape *sha
         if (below == NULL) {
             tree_append(tree, &made, doc->elements[i]);
         } else if (!is_in(below)) {
-            tree_append(tree, &made, take_out(tree, &shape_below, &doc->elements[i], below));
+            tree_append(
+                tree, &made, take_out(tree, &shape_below, &doc->elements[i], below, drops_emptied));
         }
     }
     return made;
@@ -188,13 +200,13 @@ static struct doc take_elements(struct tree *tree, const struct field_shape *sha
 
 /* Recurses along the structures: SCHEMA_DEPTH_MAX. */
 static struct doc take_out(struct tree *tree, const struct field_shape *shape,
-    const struct doc *doc, const struct doc *set)
+    const struct doc *doc, const struct doc *set, bool drops_emptied)
 {
     if ((shape->form == FIELD_STRUCT || shape->form == FIELD_MAP) && doc->type == DOC_OBJECT) {
-        return take_members(tree, shape, doc, set);
+        return take_members(tree, shape, doc, set, drops_emptied);
     }
     if ((shape->form == FIELD_KEYED || shape->form == FIELD_SET) && doc->type == DOC_ARRAY) {
-        return take_elements(tree, shape, doc, set);
+        return take_elements(tree, shape, doc, set, drops_emptied);
     }
     return *doc;
 }
@@ -204,7 +216,15 @@ struct doc field_remove(struct tree *tree, const struct schema_struct *object,
 {
     struct field_shape shape = field_shape_of_struct(object);
 
-    return take_out(tree, &shape, doc, set);
+    return take_out(tree, &shape, doc, set, false);
+}
+
+struct doc field_prune(struct tree *tree, const struct schema_struct *object, const struct doc *doc,
+    const struct doc *set)
+{
+    struct field_shape shape = field_shape_of_struct(object);
+
+    return take_out(tree, &shape, doc, set, true);
 }
 
 /* -- Fields that lead to others -----------------------------------------------------------------

@@ -19,6 +19,10 @@ struct doc field_merge(struct tree *tree, const struct schema_struct *object,
 struct doc field_remove(struct tree *tree, const struct schema_struct *object,
     const struct doc *doc, const struct doc *set);
 
+/* The same for an apply. As in Kubernetes, a built-in structure goes with its last field. */
+struct doc field_prune(struct tree *tree, const struct schema_struct *object, const struct doc *doc,
+    const struct doc *set);
+
 /* The set with the fields of structures that lead to what is in it. */
 struct doc field_set_named(
     struct tree *tree, const struct schema_struct *object, const struct doc *set);

@@ -509,7 +509,7 @@ static struct doc prune(struct tree *tree, const struct schema_struct *object,
     owned = field_set_named(tree, object, &owned);
     gone = field_set_named(tree, object, &last->set);
     gone = field_set_difference(tree, &gone, &owned);
-    return field_set_is_empty(&gone) ? *merged : field_remove(tree, object, merged, &gone);
+    return field_set_is_empty(&gone) ? *merged : field_prune(tree, object, merged, &gone);
 }
 
 /* Managers of an object that nobody managed so far: all there is was there before. */

@@ -94,6 +94,18 @@ static void fields_and_elements_are_taken_out(void **cmocka_state)
     assert_doc(fixture, &made, "{\"name\":\"c\",\"env\":[{\"name\":\"B\"}]}");
 }
 
+static void an_apply_removes_a_structure_with_its_last_field(void **cmocka_state)
+{
+    struct fixture *fixture = *cmocka_state;
+    struct doc doc = parse(fixture, "{\"name\":\"c\",\"securityContext\":{\"runAsUser\":1}}");
+    struct doc set = parse(fixture, "{\"f:securityContext\":{\"f:runAsUser\":{}}}");
+    struct doc made = field_prune(&fixture->tree, container(), &doc, &set);
+
+    assert_doc(fixture, &made, "{\"name\":\"c\"}");
+    made = field_remove(&fixture->tree, container(), &doc, &set);
+    assert_doc(fixture, &made, "{\"name\":\"c\",\"securityContext\":{}}");
+}
+
 static void fields_that_lead_to_others_are_named(void **cmocka_state)
 {
     struct fixture *fixture = *cmocka_state;
@@ -112,6 +124,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             what_is_new_comes_behind_what_others_have, set_up, tear_down),
         cmocka_unit_test_setup_teardown(fields_and_elements_are_taken_out, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            an_apply_removes_a_structure_with_its_last_field, set_up, tear_down),
         cmocka_unit_test_setup_teardown(fields_that_lead_to_others_are_named, set_up, tear_down),
     };
 
