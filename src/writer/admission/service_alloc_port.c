@@ -228,8 +228,7 @@ static void assign_health_port(struct allocation *allocation, struct claims *cla
         number = pick(allocation, claims);
         SET_FIELD(
             allocation->tree, allocation->spec, ServiceSpec.healthCheckNodePort, doc_int(number));
-    } else if (!allocation->needed.has_health_port ||
-               number != GET_INT(allocation->before, ServiceSpec.healthCheckNodePort)) {
+    } else if (!allocation->needed.has_health_port) { /* Validation refuses a change. */
         take_requested(allocation, claims, number, at);
     }
 }
