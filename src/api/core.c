@@ -47,6 +47,7 @@ struct core {
     bool is_reset;              /* Changes are missing before the next batch. */
     bool is_erasing;            /* Data was erased from the log since the last batch. */
     bool is_closed;
+    bool is_draining;        /* It is closed, but accepts access records. */
     bool is_destroyed;       /* The last receipt frees the struct. */
     struct beacon disk_full; /* 1 while it is. */
     bool has_joined;
@@ -163,8 +164,9 @@ static void look_around(struct core *core)
     }
     beacon_show(&core->leader,
         !core->is_closed && core->ops->is_leader != NULL && core->ops->is_leader(core->data));
-    beacon_show(&core->isolated,
-        !core->is_closed && core->ops->is_isolated != NULL && core->ops->is_isolated(core->data));
+    beacon_show(&core->isolated, (!core->is_closed || core->is_draining) &&
+                                     core->ops->is_isolated != NULL &&
+                                     core->ops->is_isolated(core->data));
     beacon_show(&core->unhealthy,
         !core->is_closed && core->ops->is_unhealthy != NULL && core->ops->is_unhealthy(core->data));
     if (is_alone == core->is_alone) {
@@ -423,7 +425,9 @@ static void on_write_due(struct env_job *job)
 {
     struct core_write *write = LIST_ITEM(job, struct core_write, job);
     struct core *core = write->core;
-    enum err err = core->is_closed ? ERR_SHUTDOWN : core->ops->propose(core->data, write);
+    const bool is_open =
+        !core->is_closed || (core->is_draining && write->kind == CORE_WRITE_ACCESS);
+    enum err err = is_open ? core->ops->propose(core->data, write) : ERR_SHUTDOWN;
 
     if (err != ERR_OK) {
         core_written(write, err, false, 0, 0);
@@ -673,6 +677,12 @@ void core_close(struct core *core)
     core->is_closed = true;
     core->is_alone = false;
     beacon_show(&core->newest, NOBODY_KNOWS);
+}
+
+void core_drain(struct core *core)
+{
+    core_close(core);
+    core->is_draining = true;
 }
 
 void core_destroy(struct core **pointer)

@@ -228,6 +228,9 @@ struct view *core_subscribe(
 /* Core thread: from now on everything is refused with ERR_SHUTDOWN. */
 void core_close(struct core *core);
 
+/* The same, but access records are still proposed: the fronts write their counts as they stop. */
+void core_drain(struct core *core);
+
 /* Core thread: an entry was applied and changed this. The list is copied. */
 void core_applied(struct core *core, const struct change_list *changes);
 

@@ -6,6 +6,7 @@
 
 #include "api/apply/exchange_batch.h"
 #include "api/apply/exchange_deadline.h"
+#include "api/audit/audit.h"
 #include "api/audit/exchange_audit.h"
 #include "api/exchange_access.h"
 #include "api/exchange_special.h"
@@ -285,7 +286,8 @@ static void dispatch(struct exchange *exchange)
     const struct route *route = &exchange->route;
     const struct budget *held = core_held(exchange->shared->core);
 
-    if (!exchange_past_allow(exchange) || !exchange_mirror_allow(exchange)) {
+    if (!exchange_past_allow(exchange) || !exchange_mirror_allow(exchange) ||
+        !exchange_audit_allow(exchange)) {
         return;
     }
     if ((route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD) &&

@@ -22,7 +22,6 @@
 #define API_EXCHANGE_H
 
 #include "api/account_token.h"
-#include "api/audit/audit.h"
 #include "api/core.h"
 #include "api/encryption/seal_keys.h"
 #include "api/feed.h"
@@ -80,7 +79,7 @@ struct exchange_shared {
     uint32_t watch_events;          /* Changes that they sent; wraps around. */
     struct list relays;    /* Of exchanges that wait for a node or pod to be reached, or leave. */
     unsigned waiting;      /* Exchanges that the core has to answer, and what the witness wrote. */
-    struct audit *audit;   /* NULL without memory: what it would see is not noted. */
+    struct audit *audit;   /* NULL without memory: no Secret is served then. */
     bool is_draining;      /* The server is about to stop. */
     struct list rollbacks; /* Of struct rollback_slot. */
     struct list deadlines; /* Of the RollbackDeadlines that are being enforced. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "api/apply/exchange_deadline.h"
+#include "api/audit/audit.h"
 #include "api/core_subscriber.h"
 #include "api/identity/revocation.h"
 #include "base/check.h"
@@ -105,6 +106,12 @@ static void try_to_stop(struct front *front)
 {
     if (!front->is_stopping || front->has_stopped || front->shared.waiting > 0 ||
         beacon_see(&front->connections_count) > 0) {
+        return;
+    }
+    if (front->shared.audit != NULL) {
+        audit_flush(front->shared.audit);
+    }
+    if (front->shared.waiting > 0) {
         return;
     }
     front->has_stopped = true;

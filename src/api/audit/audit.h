@@ -1,38 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The audit log recorder: writes reads by users, and denied requests, to the log.
+ * The audit log recorder: writes Secret reads and denied requests to the log.
  *
  * No request waits for it. The first occurrence of an event is proposed immediately. Repeats are
- * counted in a memo, and audit_tick() writes the count after AUDIT_PAUSE_MS. A memo without repeats
- * is dropped at that time.
+ * counted in a memo, and the count is written after AUDIT_PAUSE_MS, or earlier if the
+ * memory is needed. A memo without repeats is dropped at that time.
+ *
+ * A client that has more than its share of memos gets less detailed ones, so it cannot flood the
+ * log. Secret reads and other events have separate shares and separate memory.
  *
  * Owner    one per API I/O thread, create/destroy.
  * Thread   the API I/O thread.
- * Limit    AUDIT_MEMOS_MAX memos at a time, AUDIT_SHARE_MAX per user. If a user requests many
- *          different names, only the resource type is recorded, so reads cannot flood the log.
- * Promise  pending writes are counted in `waiting`, so that the thread can wait for them.
+ * Limit    for Secret reads and for other events: AUDIT_MEMORY_MAX bytes of memos that count
+ *          repeats, and as many of memos that wait for the log.
+ * Promise  events of different credentials are never merged, nor are Secret reads from different
+ *          addresses. An event that cannot be kept is counted in a record that says so. Pending
+ *          writes are counted in `waiting`, so that the thread can wait for them.
  */
 #ifndef API_AUDIT_AUDIT_H
 #define API_AUDIT_AUDIT_H
 
-#include "api/core.h"
+#include "api/audit/audit_observation.h"
 
-#define AUDIT_PAUSE_MS 600000
-#define AUDIT_MEMOS_MAX 1024u
-#define AUDIT_SHARE_MAX 64u
+#define AUDIT_PAUSE_MS COVERAGE_REPEATS_MS
+#define AUDIT_MEMORY_MAX ((size_t)8 << 20)
+#define AUDIT_SHARE 64U       /* A client's memos at each level of detail. */
+#define AUDIT_ADDRESSES 1024U /* Beyond so many memos, a user's denials have no address. */
 
 struct audit;
-
-/* An audit event: who did what. Strings are borrowed. */
-struct audit_observation {
-    const struct core_actor *actor;
-    unsigned refused;     /* The HTTP code of a denial; 0: it was allowed. */
-    unsigned code;        /* The HTTP code if not denied; 0 for 200 and for streams. */
-    bool is_unauthorized; /* Denied by authorization rather than by admission. */
-    struct bytes verb, subresource, group, resource, namespace, name;
-    struct bytes path;        /* For a non-resource request. */
-    struct bytes annotations; /* Audit annotations from admission as a MessagePack map, or empty. */
-};
 
 /* `waiting` counts the writes that are pending on the core thread. Fails with ERR_NO_MEMORY. */
 MUST_USE enum err audit_create(
@@ -41,9 +36,15 @@ MUST_USE enum err audit_create(
 /* Free the recorder, if any, and set `*audit` to NULL. No write may be in flight. */
 void audit_destroy(struct audit **audit);
 
+/* Whether so many Secret reads wait for the log that no further one may be served. */
+bool audit_is_full(const struct audit *audit);
+
 void audit_record(struct audit *audit, const struct audit_observation *event);
 
 /* Write the counts that are due; call this periodically. */
 void audit_tick(struct audit *audit);
+
+/* Write all counts, because the server stops. From now on, a failed write is not retried. */
+void audit_flush(struct audit *audit);
 
 #endif

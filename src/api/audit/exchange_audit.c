@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/audit/exchange_audit.h"
 
+#include "api/audit/audit.h"
 #include "api/errors/exchange_errors.h"
 #include "base/auto.h"
 #include "base/pack.h"
@@ -144,14 +145,17 @@ static bool shows_unwritten(const struct exchange *exchange)
     return verb != ROUTE_LIST && (verb != ROUTE_DELETE || exchange->success_code != 0);
 }
 
+static bool is_about_secrets(const struct route *route)
+{
+    return route->place == ROUTE_OBJECTS && route->kind != NULL &&
+           route->kind->builtin == KIND_SECRET;
+}
+
 /* Whether the response reveals a Secret. `code` is 0 for lists and watches, which are audited when
  * they start streaming. */
 static bool is_read_of_secret(const struct exchange *exchange, unsigned code)
 {
-    const struct route *route = &exchange->route;
-
-    return route->place == ROUTE_OBJECTS && route->kind != NULL &&
-           route->kind->builtin == KIND_SECRET &&
+    return is_about_secrets(&exchange->route) &&
            (code == 0 || (code == 200 && shows_unwritten(exchange)));
 }
 
@@ -161,18 +165,45 @@ static bool is_known(const struct core_actor *actor)
     return actor->credential.size > 0 || !text_is(actor->user, "system:anonymous");
 }
 
+bool exchange_audit_allow(struct exchange *exchange)
+{
+    const struct audit *audit = exchange->shared->audit;
+
+    if ((exchange->route.place != ROUTE_RECORD && !is_about_secrets(&exchange->route)) ||
+        (audit != NULL && !audit_is_full(audit)) || !is_by_person(&exchange->actor)) {
+        return true;
+    }
+    exchange_refuse(exchange, 429, "TooManyRequests",
+        "too many reads of Secrets wait to be written to the audit log, please try again later");
+    return false;
+}
+
+static void set_actor(const struct exchange *exchange, struct audit_observation *event)
+{
+    event->actor = &exchange->actor;
+    if (text_is(exchange->actor.method, "impersonation")) {
+        event->credential = exchange->credential;
+    }
+}
+
+static void record(struct exchange *exchange, struct audit_observation *event)
+{
+    set_actor(exchange, event);
+    if (exchange->shared->audit != NULL) {
+        audit_record(exchange->shared->audit, event);
+    }
+}
+
 void exchange_audit_secrets(struct exchange *exchange, struct bytes namespace, struct bytes name)
 {
-    const struct audit_observation event = {.actor = &exchange->actor,
+    struct audit_observation event = {.reads_secrets = true,
         .verb = bytes_of_string(name.size > 0 ? "get" : "list"),
         .subresource = exchange->route.document,
         .resource = bytes_of_string("secrets"),
         .namespace = namespace,
         .name = name};
 
-    if (exchange->shared->audit != NULL) {
-        audit_record(exchange->shared->audit, &event);
-    }
+    record(exchange, &event);
 }
 
 void exchange_audit_open(
@@ -218,7 +249,8 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
     bool is_written = exchange->write.is_committed && exchange->write.result == ERR_OK;
     bool is_refused =
         (code == 401 || code == 403 || exchange->admission.is_denied) && is_known(&exchange->actor);
-    struct audit_observation event = {.actor = &exchange->actor,
+    struct audit_observation event = {
+        .reads_secrets = !is_refused && is_read_of_secret(exchange, code),
         .refused = is_refused ? code : 0,
         .code = is_refused || code == 200 ? 0 : code,
         .is_unauthorized = exchange->is_unauthorized,
@@ -237,7 +269,7 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
         event.annotations = buffer_bytes(&annotations);
     }
     if (!is_refused && event.annotations.size == 0 &&
-        (!is_read_of_secret(exchange, code) || !is_by_person(&exchange->actor))) {
+        (!event.reads_secrets || !is_by_person(&exchange->actor))) {
         return;
     }
     if (route->place == ROUTE_OBJECTS && route->kind != NULL) {
@@ -251,17 +283,13 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
     } else {
         event.path = exchange->url.path;
     }
-    if (exchange->shared->audit != NULL) {
-        audit_record(exchange->shared->audit, &event);
-    }
+    record(exchange, &event);
 }
 
 void exchange_audit_fork(struct exchange *exchange)
 {
-    const struct audit_observation event = {
-        .actor = &exchange->actor, .verb = bytes_of_string("get"), .path = exchange->head.target};
+    struct audit_observation event = {
+        .reads_secrets = true, .verb = bytes_of_string("get"), .path = exchange->head.target};
 
-    if (exchange->shared->audit != NULL) {
-        audit_record(exchange->shared->audit, &event);
-    }
+    record(exchange, &event);
 }

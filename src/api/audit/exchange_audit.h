@@ -27,6 +27,10 @@ struct bytes exchange_audit_reason(const struct exchange *exchange);
  */
 bool exchange_audit_origin(struct exchange *exchange);
 
+/* Returns false after sending 429 if the response might show a Secret, and the read could not be
+ * recorded. */
+bool exchange_audit_allow(struct exchange *exchange);
+
 /*
  * Call when the request is answered with `code`, or starts streaming (0). Secret reads by users,
  * denied requests and those with audit annotations that wrote nothing are then written to the audit

@@ -112,6 +112,12 @@ static void add_response(
     int64_t code = refused != 0 ? refused : tree_int(record, "code");
     struct tree *tree = &source->tree;
 
+    if (tree_int(record, "lost") > 0) {
+        draft->status = audit_draft_status(tree, 410);
+        audit_draft_annotate(source, draft, "reckon.dev/lost-requests",
+            text_format(tree->arena, "%" PRId64, tree_int(record, "lost")));
+        return;
+    }
     if (code == 0) {
         code = tree_at(record, "options") != NULL ? 101 : 200;
     }
@@ -119,6 +125,8 @@ static void add_response(
     /* Denials logged before release 0.4.0 do not say whether authorization or admission refused. */
     audit_draft_annotate(source, draft, "authorization.k8s.io/decision",
         refused == 0 ? bytes_of_string("allow") : tree_text(record, "decision"));
+    audit_draft_annotate(
+        source, draft, "reckon.dev/impersonator-credential", tree_text(record, "credential"));
     if (count > 1) {
         tree_set(
             tree, &draft->annotations, "reckon.dev/count", tree_format(tree, "%" PRId64, count));

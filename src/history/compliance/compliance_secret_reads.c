@@ -18,7 +18,9 @@ struct search {
     struct arena scratch;        /* Reset for each record. */
     struct object_key_bytes key; /* Stands for the subject in permission checks. */
     uint64_t after;              /* The search starts after this entry. */
+    uint64_t end_ms;             /* The end of the period. */
     uint64_t created; /* The entry that created the named Secret in the period; else 0. */
+    bool has_losses;
 };
 
 static bool overlaps(struct bytes wanted, struct bytes recorded)
@@ -91,8 +93,14 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     /* Only a watch can deliver what comes after its record. */
     if ((entry->index <= compliance->from.index || entry->index < search->created) &&
         !text_is(tree_text(&record, "verb"), "watch")) {
+        if (record.type != DOC_NULL && header.time_ms + COVERAGE_REPEATS_MS > search->end_ms) {
+            coverage_add(compliance->query->coverage, COVERAGE_SCOPE,
+                bytes_of_string("repeats of a read from before the period may be missing, because "
+                                "they are logged up to ten minutes late: use an earlier --since"));
+        }
         return ERR_OK;
     }
+    search->has_losses |= tree_int(&record, "lost") > 0;
     /* An erased record may be about anything, in any namespace. */
     if (record.type == DOC_NULL && !(compliance->query->flags & QUERY_ACTORS)) {
         return ERR_OK;
@@ -151,6 +159,10 @@ static enum err find_start(struct search *search)
     if (wider.starts_earlier && coverage_list(coverage, COVERAGE_RETENTION).count == 0) {
         coverage_add_earlier(coverage, "the watches that began in the hour before the period are ");
     }
+    search->end_ms = coverage->question.now_ms;
+    if (compliance->question->request.to.size > 0 && compliance->to.time_ms < search->end_ms) {
+        search->end_ms = compliance->to.time_ms;
+    }
     search->after =
         wider.from.index < compliance->from.index ? wider.from.index : compliance->from.index;
     if (compliance->subject->name.size == 0) {
@@ -193,6 +205,8 @@ static void describe_scope(struct compliance *compliance)
         "Selectors are not recorded",
         "a watch is listed if it began up to an hour before the period; for longer ones, use an "
         "earlier --since. Repeats are counted up to ten minutes later",
+        "a server that crashed, or stopped without a quorum, has lost the reads and counts that it "
+        "had not logged yet",
         "denied requests are omitted (reckon log show), and so are writes, which also return the "
         "Secret (reckon audit changes)"};
     const struct history_query *query = compliance->query;
@@ -236,6 +250,14 @@ enum err compliance_find_secret_reads(struct compliance *compliance)
 
         items->elements[i] = items->elements[items->count - 1 - i];
         items->elements[items->count - 1 - i] = older;
+    }
+    if (search.has_losses) {
+        const struct bytes message = bytes_of_string(
+            "a server could not record some reads: the rows \"unknown\" count them");
+
+        coverage_add(compliance->query->coverage, COVERAGE_LIMIT, message);
+        compliance_note(
+            compliance, "limit", message); /* `omitted` has no limits of the coverage. */
     }
     describe_scope(compliance);
     return err;

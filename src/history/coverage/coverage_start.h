@@ -18,6 +18,9 @@
 
 #include "base/error.h"
 
+/* Repeats of a read are counted, and enter the log up to this much later. */
+#define COVERAGE_REPEATS_MS 600000
+
 struct past_log;
 
 /* The oldest state that can be read. Every change after it is in the log. */

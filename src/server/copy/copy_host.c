@@ -296,7 +296,7 @@ const char *copy_host_address(const struct copy_host *host)
 
 void copy_host_stop(struct copy_host *host, void (*on_stopped)(void *data), void *data)
 {
-    core_close(host->core);
+    core_drain(host->core);
     for (size_t i = 0; i < host->options.copy->count; i++) {
         past_host_stop(host->readers[i]);
     }

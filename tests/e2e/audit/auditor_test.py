@@ -6,6 +6,7 @@
 """
 
 import base64
+import collections
 import json
 import subprocess
 
@@ -16,6 +17,9 @@ from tests.e2e.apply.apply_cluster import (
 VALUE = "hunter2-hunter2"
 ROBOT = "system:serviceaccount:default:robot"
 SECRETS = "/api/v1/namespaces/default/secrets"
+ACCOUNTS = "/api/v1/namespaces/default/serviceaccounts"
+ADDRESSES = {"127.0.0.7": 30, "127.0.0.66": 1}
+DENIALS = 400
 
 
 def bind_everywhere(cluster, role, *users):
@@ -72,12 +76,46 @@ def reads_are_listed(cluster):
     write_secret(cluster, "db", "new")
     expect(set(rows("secret/db", "--since", str(cluster.revision())))
            == {("ann", "watch", "*", "*")}, "an earlier watch may still have been open")
+    has(cluster.cli("audit", "reads", "secret/db", "--since", str(cluster.revision())),
+        "repeats of a read from before the period may be missing")
     has(cluster.cli("audit", "reads", "secret/bd", *auditor, code=1), 'no secret "bd"')
     expect(ask_as(cluster, "audrey", "/record/reads?type=configmaps")[0] == 400, "only Secrets")
     cluster.run(1, "log", "purge", str(found["ann", "get", "default", "db"]["who"]["entry"]),
                 "--yes")
     server_group.wait_for("the erased record is still listed",
                           lambda: ("ann", "erased", "*", "*") in rows("secret/db", *since))
+
+
+def reads_of(cluster, secret):
+    return json.loads(cluster.cli("audit", "reads", "secret/" + secret, "-o", "json"))
+
+
+def create_token(cluster, account, **spec):
+    return cluster.call("POST", ACCOUNTS + "/%s/token" % account, {"spec": spec})["status"]
+
+
+def denials_hide_no_reads_and_a_stop_loses_no_count(cluster):
+    cluster.apply([manifest("v1", "ServiceAccount", "scanner")])
+    write_secret(cluster, "counted")
+    with cluster.connect(1, create_token(cluster, "scanner")["token"]) as scanner:
+        for number in range(DENIALS):
+            scanner.ask("GET", "/api/v1/namespaces/n%d/pods/x" % number, codes=[403])
+    for address, count in ADDRESSES.items():
+        with cluster.connect(1) as client:
+            client.connection.source_address = address, 0
+            for _ in range(count):
+                client.get(SECRETS + "/counted")
+    server = cluster.processes.pop(1)
+    server.terminate()
+    expect(server.wait() == 0, "the server stops")
+    cluster.start(1)
+    counts = collections.Counter()
+    for one in reads_of(cluster, "counted")["items"]:
+        counts[one["who"]["address"]] += one["count"] if one["name"] == "counted" else 0
+    expect(+counts == ADDRESSES, counts)
+    denials = [entry["access"]["count"] for entry in cluster.entries()
+               if "access" in entry and entry["actor"]["user"].endswith(":scanner")]
+    expect(sum(denials) == DENIALS and len(denials) < DENIALS / 2, denials)
 
 
 def an_auditor_sees_changes_but_no_values(cluster):
@@ -134,5 +172,5 @@ def answers_name_the_missing_permissions(cluster):
 
 
 if __name__ == "__main__":
-    main(1, [reads_are_listed, an_auditor_sees_changes_but_no_values,
-             answers_name_the_missing_permissions])
+    main(1, [reads_are_listed, denials_hide_no_reads_and_a_stop_loses_no_count,
+             an_auditor_sees_changes_but_no_values, answers_name_the_missing_permissions])

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+#include <stdio.h>
 #include <string.h>
 
+#include "api/audit/audit.h"
+#include "api/front_impl.h"
 #include "base/auto.h"
 #include "security/user_tokens.h"
 #include "support/api_rig.h"
@@ -155,4 +158,37 @@ TEST_WITH(an_error_that_quotes_a_secret_is_audited, begin, end)
                         "db"));
     assert_false(is_told("\xa4"
                          "code"));
+}
+
+TEST_WITH(no_secret_is_served_while_its_read_cannot_be_kept, begin, end)
+{
+    static const char secrets[] = "/api/v1/namespaces/default/secrets";
+    struct audit *audit = rig.front->shared.audit;
+    char user[4000];
+
+    rig.propose_refusal = ERR_NO_LEADER;
+    ask("GET", secrets, "", "", 200);
+    for (unsigned i = 0; !audit_is_full(audit); i++) {
+        (void)snprintf(user, sizeof user, "%03999u", i);
+        audit_record(audit, &(struct audit_observation){.reads_secrets = true,
+                                .actor = &(struct core_actor){.user = bytes_of_string(user)}});
+    }
+    ask("GET", secrets, "", "", 429);
+    ask("GET", "/record/fork", "", "", 429);
+    ask("GET", "/api/v1/namespaces/default/configmaps", "", "", 200);
+    rig.propose_refusal = ERR_OK;
+    api_rig_run_for(&rig, 5000);
+    ask("GET", secrets, "", "", 200);
+}
+
+TEST_WITH(a_stopping_front_writes_its_counts, begin, end)
+{
+    for (unsigned i = 0; i < 6; i++) {
+        ask("GET", "/api/v1/namespaces/default/secrets", "", "", 200);
+    }
+    assert_int_equal(rig.access.size, 0);
+    core_drain(rig.core);
+    api_rig_restart(&rig, NULL);
+    assert_true(is_told("\xa5"
+                        "count\x05"));
 }

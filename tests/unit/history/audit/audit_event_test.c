@@ -207,6 +207,16 @@ TEST_WITH(sessions_reads_and_denials_come_from_access_records, setup, teardown)
     assert_int_equal(events_of("{level: Request, nonResourceURLs: [/metrics]}")->count, 1);
 }
 
+TEST_WITH(an_event_says_how_many_requests_were_not_recorded, setup, teardown)
+{
+    const struct doc *events;
+
+    write_access("{resource: secrets, verb: unknown, count: 3, lost: 3}");
+    events = events_of("{level: Metadata}");
+    assert_at(events, "0.responseStatus.code", "410");
+    assert_annotation(tree_at(events, "0"), "reckon.dev/lost-requests", "'3'");
+}
+
 TEST_WITH(a_purged_change_keeps_its_event_without_the_data, setup, teardown)
 {
     const struct doc *before, *after;

@@ -2,6 +2,7 @@
 #include "history/replay/entries/access_record.h"
 
 #include "base/auto.h"
+#include "history/coverage/coverage_start.h"
 #include "history/query/query_question.h"
 #include "history/replay/index/log_index.h"
 #include "support/history_rig.h"
@@ -35,20 +36,62 @@ static void put(const char *resource, const char *namespace, const char *name)
     assert_int_equal(history_rig_write(&rig, &operation, 1), ERR_OK);
 }
 
-static uint32_t count_reads(const char *namespace, const char *name)
+static struct doc report(struct arena *arena, struct history_request request)
 {
-    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 24};
-    const struct query_question question = {.verb = QUERY_READS,
-        .request.type = bytes_of_string("secrets"),
-        .request.namespace = bytes_of_string(namespace),
-        .request.name = bytes_of_string(name)};
+    const struct query_question question = {.verb = QUERY_READS, .request = request};
     struct error error = {0};
     struct doc result;
 
-    assert_int_equal(query_question_run(&question, &(struct history_query){.log = &rig.log},
-                         rig.time_ms, &arena, &result, &error),
+    assert_int_equal(query_question_run(&question,
+                         &(struct history_query){.log = &rig.log, .flags = QUERY_ACTORS},
+                         rig.time_ms, arena, &result, &error),
         ERR_OK);
+    return result;
+}
+
+static uint32_t count_rows(const char *type, const char *namespace, const char *name)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 24};
+    const struct doc result = report(&arena, (struct history_request){.type = bytes_of_string(type),
+                                                 .namespace = bytes_of_string(namespace),
+                                                 .name = bytes_of_string(name)});
+
     return tree_count(tree_at(&result, "items"));
+}
+
+static uint32_t count_reads(const char *namespace, const char *name)
+{
+    return count_rows("secrets", namespace, name);
+}
+
+static struct doc reads_since(struct arena *arena, const char *from)
+{
+    return report(arena, (struct history_request){
+                             .type = bytes_of_string("secrets"), .from = bytes_of_string(from)});
+}
+
+static bool is_complete(const char *from)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 24};
+    const struct doc result = reads_since(&arena, from);
+
+    return tree_at(&result, "coverage.complete")->boolean;
+}
+
+TEST(a_report_is_incomplete_if_reads_were_lost_or_may_not_be_logged_yet)
+{
+    history_rig_init(&rig);
+    put("namespaces", "", "shop");
+    write_record("{" READ("shop", "db") "}");
+    assert_true(is_complete("1"));
+    assert_false(is_complete("2"));
+    rig.time_ms += COVERAGE_REPEATS_MS;
+    assert_true(is_complete("2"));
+    write_record("{'verb': 'unknown', 'count': 2, 'lost': 2}"); /* These were denials. */
+    assert_true(is_complete("1"));
+    write_record("{'verb': 'unknown', 'resource': 'secrets', 'count': 2, 'lost': 2}");
+    assert_false(is_complete("1"));
+    history_rig_deinit(&rig);
 }
 
 TEST(the_log_index_loses_no_read_of_a_secret)
