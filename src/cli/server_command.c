@@ -37,6 +37,7 @@
 #include "server/config/service_sandbox.h"
 #include "server/data_dir.h"
 #include "server/oidc/oidc_config.h"
+#include "server/proofs/witness_keeper.h"
 #include "server/recovery/removal_marker.h"
 #include "server/server.h"
 #include "takeover/rehearsal_linux.h"
@@ -278,6 +279,9 @@ static bool has_valid_flags(const struct arguments *arguments)
     if (problem == NULL) {
         problem = access_flags_read(arguments, is_api_off(arguments), &access);
     }
+    if (problem == NULL) {
+        problem = witness_keeper_problem(arguments->witness, arguments->witness_key);
+    }
     if (arguments->data == NULL) {
         problem = "--data is required";
     } else if (arguments->join != NULL && arguments->token_file != NULL) {
@@ -456,6 +460,7 @@ static enum exit_code run(const struct arguments *arguments, bool is_rehearsal)
         .manifests = arguments->manifests,
         .tls_sans = arguments_list(&arguments->tls_san),
         .witness = arguments->witness,
+        .witness_key = arguments->witness_key,
         .witness_entries = arguments->witness_entries,
         .certificate_ms = arguments->certificate_minutes * 60 * 1000,
         .journal_size = arguments->journal_size << 20,
@@ -518,7 +523,7 @@ enum exit_code run_server(const struct arguments *arguments)
         snprintf(audit_log, sizeof audit_log, "%s/audit.log", arguments->data);
         confined.audit_log_path = audit_log;
     }
-    confined.witness = confined.manifests = confined.metrics = NULL;
+    confined.witness = confined.witness_key = confined.manifests = confined.metrics = NULL;
     confined.witness_entries = 0;
     return run(&confined, true);
 }

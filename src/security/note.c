@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "security/note.h"
 
+#include <inttypes.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdio.h>
@@ -18,7 +19,9 @@
 #define DASH "\xe2\x80\x94 " /* A signature line starts with an em dash and a space. */
 
 enum {
-    ED25519 = 1, /* The C2SP signature type. */
+    ED25519 = 1, /* The C2SP signature types. */
+    COSIGNATURE_V1 = 4,
+    TIME_SIZE = 8,
     KEY_SIZE = 32,
     SIGNATURE_SIZE = 64,
     ID_SIZE = 4,
@@ -53,7 +56,7 @@ static bool is_name(struct bytes name)
 }
 
 /* Wrap a public key or key pair. Takes ownership of `key`, even on failure. */
-static enum err wrap_key(struct bytes name, EVP_PKEY *key, struct note_key **out_key)
+static enum err wrap_key(struct bytes name, uint8_t type, EVP_PKEY *key, struct note_key **out_key)
 {
     struct note_key *created = calloc(1, sizeof *created);
     size_t size = KEY_SIZE;
@@ -66,7 +69,7 @@ static enum err wrap_key(struct bytes name, EVP_PKEY *key, struct note_key **out
         return ERR_NO_MEMORY;
     }
     created->key = key;
-    created->typed[0] = ED25519;
+    created->typed[0] = type;
     memcpy(created->name, name.base, name.size);
     sha256_of_parts((struct bytes[]){name, bytes_of_string("\n"),
                         bytes_of(created->typed, sizeof created->typed)},
@@ -86,7 +89,7 @@ enum err note_key_derive(
         return error_set(error, err, "%s is not a valid key name", name);
     }
     TRY(derived_secret(ca_key, PURPOSE, seed, sizeof seed, error));
-    err = wrap_key(bytes_of_string(name),
+    err = wrap_key(bytes_of_string(name), ED25519,
         EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, NULL, seed, sizeof seed), out_key);
     OPENSSL_cleanse(seed, sizeof seed);
     return err == ERR_OK ? err
@@ -103,10 +106,11 @@ static enum err read_line(struct bytes line, struct note_key **out_key)
 
     if (!text_next(&line, '+', &name) || !text_next(&line, '+', &id) || !is_name(name) ||
         id.size != ID_DIGITS || base64_decode(line, &typed) != ERR_OK ||
-        typed.size != 1 + KEY_SIZE || typed.base[0] != ED25519) {
+        typed.size != 1 + KEY_SIZE ||
+        (typed.base[0] != ED25519 && typed.base[0] != COSIGNATURE_V1)) {
         return ERR_MALFORMED;
     }
-    TRY(wrap_key(name,
+    TRY(wrap_key(name, typed.base[0],
         EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, typed.base + 1, KEY_SIZE), out_key));
     text_write_hex(bytes_of((*out_key)->id, ID_SIZE), digits);
     if (memcmp(digits, id.base, sizeof digits) != 0) {
@@ -186,11 +190,27 @@ enum err note_sign(const struct note_key *key, struct bytes text, struct buffer 
     return buffer_append(out_note, "\n", 1);
 }
 
+/* Append what a cosignature signs before the text: its time, which is big-endian at `time`. */
+static enum err write_cosignature_head(const uint8_t *time, struct buffer *out)
+{
+    char head[64];
+    uint64_t seconds = 0;
+
+    for (unsigned i = 0; i < TIME_SIZE; i++) {
+        seconds = seconds << 8 | time[i];
+    }
+    (void)snprintf(head, sizeof head, "cosignature/v1\ntime %" PRIu64 "\n", seconds);
+    return buffer_append(out, head, strlen(head));
+}
+
 /* Whether `line` is a signature of `text` by this key. */
 static bool is_signature(const struct note_key *key, struct bytes line, struct bytes text)
 {
     AUTO(release_digest) EVP_MD_CTX *context = EVP_MD_CTX_new();
-    AUTO(buffer_deinit) struct buffer signature = {.size_max = ID_SIZE + SIGNATURE_SIZE + 2};
+    const bool has_time = key->typed[0] == COSIGNATURE_V1;
+    const size_t offset = has_time ? ID_SIZE + TIME_SIZE : ID_SIZE;
+    AUTO(buffer_deinit) struct buffer signature = {.size_max = offset + SIGNATURE_SIZE + 2};
+    AUTO(buffer_deinit) struct buffer message = {.size_max = (size_t)2 * NOTE_SIZE_MAX};
     struct bytes name;
     bool is_valid;
 
@@ -199,13 +219,17 @@ static bool is_signature(const struct note_key *key, struct bytes line, struct b
     }
     line = bytes_of(line.base + strlen(DASH), line.size - strlen(DASH));
     if (!text_next(&line, ' ', &name) || !text_is(name, key->name) ||
-        base64_decode(line, &signature) != ERR_OK || signature.size != ID_SIZE + SIGNATURE_SIZE ||
+        base64_decode(line, &signature) != ERR_OK || signature.size != offset + SIGNATURE_SIZE ||
         memcmp(signature.base, key->id, ID_SIZE) != 0) {
         return false;
     }
+    if ((has_time && write_cosignature_head(signature.base + ID_SIZE, &message) != ERR_OK) ||
+        buffer_append(&message, text.base, text.size) != ERR_OK) {
+        return false;
+    }
     is_valid = context != NULL && EVP_DigestVerifyInit(context, NULL, NULL, NULL, key->key) > 0 &&
-               EVP_DigestVerify(
-                   context, signature.base + ID_SIZE, SIGNATURE_SIZE, text.base, text.size) == 1;
+               EVP_DigestVerify(context, signature.base + offset, SIGNATURE_SIZE, message.base,
+                   message.size) == 1;
     ERR_clear_error();
     return is_valid;
 }
@@ -221,20 +245,41 @@ static size_t find_signatures(struct bytes note)
     return 0;
 }
 
-enum err note_open(const struct note_key *key, struct bytes note, struct bytes *out_text)
+/* The text of a note; empty if it is not one. */
+static struct bytes text_of(struct bytes note)
 {
     size_t at = note.size <= NOTE_SIZE_MAX ? find_signatures(note) : 0;
-    struct bytes text = bytes_of(note.base, at > 0 ? at - 1 : 0);
-    struct bytes rest = bytes_of(note.base + at, note.size - at);
+
+    return bytes_of(note.base, at > 0 ? at - 1 : 0);
+}
+
+static bool has_signature(const struct note_key *key, struct bytes lines, struct bytes text)
+{
     struct bytes line;
 
-    while (text.size > 0 && text_next(&rest, '\n', &line)) {
+    while (text.size > 0 && text_next(&lines, '\n', &line)) {
         if (is_signature(key, line, text)) {
-            *out_text = text;
-            return ERR_OK;
+            return true;
         }
     }
-    return ERR_UNAUTHORIZED;
+    return false;
+}
+
+enum err note_open(const struct note_key *key, struct bytes note, struct bytes *out_text)
+{
+    const struct bytes text = text_of(note);
+
+    if (text.size == 0 ||
+        !has_signature(key, bytes_of(note.base + text.size, note.size - text.size), text)) {
+        return ERR_UNAUTHORIZED;
+    }
+    *out_text = text;
+    return ERR_OK;
+}
+
+bool note_is_cosigned(const struct note_key *key, struct bytes note, struct bytes lines)
+{
+    return has_signature(key, lines, text_of(note));
 }
 
 /* Take the next line. Returns false unless it ends with a line feed. */

@@ -26,8 +26,8 @@ struct note_key;
 MUST_USE enum err note_key_derive(
     struct bytes ca_key, const char *name, struct note_key **out_key, struct error *error);
 
-/* Parse the public key line that note_key_publish() writes, ignoring other lines. ERR_MALFORMED,
- * ERR_NO_MEMORY. */
+/* Parse the public key line that note_key_publish() writes, or that of a witness's Ed25519
+ * cosignatures (C2SP tlog-cosignature). Other lines are ignored. ERR_MALFORMED, ERR_NO_MEMORY. */
 MUST_USE enum err note_key_read(struct bytes text, struct note_key **out_key, struct error *error);
 
 /* Free the key and set `*key` to NULL. It may already be NULL. */
@@ -50,5 +50,8 @@ bool note_next(struct bytes *rest, struct bytes *out_note);
 /* Verify a note and return its text, which points into `note`. ERR_UNAUTHORIZED unless `key` signed
  * it. */
 MUST_USE enum err note_open(const struct note_key *key, struct bytes note, struct bytes *out_text);
+
+/* Whether one of `lines` is a signature of the text of `note` by `key`. */
+bool note_is_cosigned(const struct note_key *key, struct bytes note, struct bytes lines);
 
 #endif

@@ -439,6 +439,7 @@ static enum err make_record(struct server *server, struct error *error)
         .audit = server->options.audit,
         .incidents = server->options.incidents,
         .witness = server->options.witness,
+        .witness_key = server->options.witness_key,
         .witness_entries = server->options.witness_entries};
 
     return history_hosts_open(&server->record, &options, error);

@@ -47,6 +47,7 @@ struct server_options {
     bool is_api_only;         /* As of reactor_host_options. */
     bool is_rehearsal;        /* Of a takeover: no controller runs. */
     const char *witness;      /* Who keeps its checkpoints (witness_keeper.h); NULL: nobody. */
+    const char *witness_key;  /* As witness_keeper_options.key. */
     uint64_t witness_entries; /* As witness_keeper_options.entries. */
     uint64_t certificate_ms;  /* How long what it signs is valid; 0: the authority's default. */
     uint64_t journal_size;    /* Bytes; 0: the store's default. */

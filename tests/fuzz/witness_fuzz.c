@@ -15,13 +15,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct witness_response answer;
     struct bytes rest = bytes_of(data, size), note;
     const uint8_t *end = data;
+    AUTO(note_key_destroy) struct note_key *key = NULL;
 
+    CHECK(
+        note_key_read(bytes_of_string("w/1+a12cf4d1+BAOhB7/zzhC+HXDdGOdLwJln5NYwm6UNXx3chmQSVTG4"),
+            &key, NULL) == ERR_OK);
     while (note_next(&rest, &note)) {
         CHECK(note.base >= end && note.size > 0);
         end = note.base + note.size;
         CHECK(end <= data + size);
     }
-    witness_response_read(size > 0 && data[0] == '4' ? 409 : 500, bytes_of(data, size), &answer);
+    witness_response_read(size > 0 && data[0] == '4' ? 409 : 200, bytes_of(data, size), key,
+        bytes_of_string("log\n1\nroot\n\n\u2014 log AAAA\n"), &answer);
     CHECK(answer.verdict == WITNESS_CONFLICT || answer.error.code != ERR_OK);
     if (witness_request_decode(bytes_of(data, size), &request) != ERR_OK) {
         return 0;

@@ -4,9 +4,9 @@
 
     witness_test.py RECKON
 
-The witness is down at first and then catches up. Next, the server continues from an older copy of
-its data. The witness must refuse the new checkpoints, and the server must report that in its
-status, in doctor and in its log messages.
+The witness is down at first, then answers without a valid cosignature, and then catches up. Next,
+the server continues from an older copy of its data. The witness must refuse the new checkpoints,
+and the server must report that in its status, in doctor and in its log messages.
 """
 
 import base64
@@ -19,8 +19,24 @@ import sys
 import tempfile
 import threading
 
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ed25519
+
 from tests.history import world
 from tests.support.polling import wait_for
+
+KEY = ed25519.Ed25519PrivateKey.generate()
+TYPED_KEY = b"\4" + KEY.public_key().public_bytes(
+    serialization.Encoding.Raw, serialization.PublicFormat.Raw)
+KEY_ID = hashlib.sha256(b"witness/1\n" + TYPED_KEY).digest()[:4]
+
+
+def cosign(note):
+    """The signature line of C2SP tlog-cosignature."""
+    time, text = 1700000000, note.partition("\n\n")[0] + "\n"
+    signature = KEY.sign(("cosignature/v1\ntime %d\n%s" % (time, text)).encode())
+    return "\u2014 witness/1 %s\n" % base64.b64encode(
+        KEY_ID + time.to_bytes(8, "big") + signature).decode()
 
 
 def join(left, right):
@@ -56,6 +72,7 @@ class Witness(http.server.BaseHTTPRequestHandler):
     """Stores the last checkpoint and the status codes of its responses."""
 
     size, root, answers = 0, b"", []
+    does_sign = False
 
     def do_POST(self):  # noqa: N802
         text = self.rfile.read(int(self.headers["Content-Length"])).decode()
@@ -66,6 +83,8 @@ class Witness(http.server.BaseHTTPRequestHandler):
                                 int(size), base64.b64decode(root))
         if self.path != "/w/add-checkpoint" or not origin.startswith("reckon.dev/"):
             code, body = 404, ""
+        if code == 200 and Witness.does_sign:
+            body = cosign(note)
         Witness.answers.append(code)
         self.send_response(code)
         self.send_header("Content-Length", str(len(body.encode())))
@@ -104,6 +123,11 @@ def doctor(cluster):
 def check(cluster, api, server):
     wait_for_status(cluster, "away")
     threading.Thread(target=server.serve_forever, daemon=True).start()
+    wait_for("the server retries after a response without a cosignature",
+             lambda: Witness.answers.count(200) > 1)
+    if doctor(cluster).startswith("ok "):
+        raise SystemExit("the doctor says: %s" % doctor(cluster))
+    Witness.does_sign = True
     wait_for_status(cluster, "good")
     if cluster.stop() != [0]:
         raise SystemExit("the server did not end well")
@@ -140,7 +164,8 @@ def main():
         server.server_bind()  # Reserve the port without listening yet.
         cluster, api = world.start(
             sys.argv[1], folder, "--witness", "http://127.0.0.1:%d/w" % server.server_port,
-            "--witness-entries", "1")
+            "--witness-entries", "1", "--witness-key",
+            "witness/1+%s+%s" % (KEY_ID.hex(), base64.b64encode(TYPED_KEY).decode()))
         try:
             server.server_activate()
             check(cluster, api, server)

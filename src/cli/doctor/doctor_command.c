@@ -219,7 +219,7 @@ static void check_witness(const struct status_witness *witness, struct report *r
     } else if (witness->state == STATUS_WITNESS_AWAY) {
         finding.state = DOCTOR_WARNING;
         snprintf(finding.text, sizeof finding.text,
-            "the witness is not accepting checkpoints; the last one covers the log up to entry "
+            "the witness is not confirming checkpoints; the last one covers the log up to entry "
             "%" PRIu64,
             witness->index);
         snprintf(finding.next, sizeof finding.next, "journalctl -u reckon-server -g witness");

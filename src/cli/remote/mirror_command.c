@@ -27,6 +27,7 @@
 #include "server/data_dir.h"
 #include "server/mirror/mirror_host.h"
 #include "server/oidc/oidc_config.h"
+#include "server/proofs/witness_keeper.h"
 
 #define API_DEFAULT "127.0.0.1:7443"
 /* Each of the journal's 14 files must be able to hold an object of 2 MiB. */
@@ -124,10 +125,16 @@ enum exit_code run_mirror(const struct arguments *arguments)
         .oidc = oidc_config_is_wanted(&oidc) ? &oidc : NULL,
         .tls_sans = arguments_list(&arguments->tls_san),
         .witness = arguments->witness,
+        .witness_key = arguments->witness_key,
         .journal_size = JOURNAL_SIZE,
         .mirror = &settings};
+    const char *problem = witness_keeper_problem(arguments->witness, arguments->witness_key);
     struct error error = {0};
 
+    if (problem != NULL) {
+        fprintf(stderr, "reckon mirror: %s\n", problem);
+        return EXIT_CODE_USAGE;
+    }
     if (arguments->data == NULL || arguments->login == NULL) {
         fprintf(stderr, "reckon mirror: --kubeconfig and --data are required\n");
         return EXIT_CODE_USAGE;

@@ -83,6 +83,7 @@ static enum err open_services(
     struct witness_keeper_options witness = {.env = options->env,
         .replica = options->replica,
         .target = options->witness,
+        .key = options->witness_key,
         .entries = options->witness_entries};
     const struct audit_shipper_options audit = {.env = options->env,
         .dir = options->dir,

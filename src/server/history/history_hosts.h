@@ -52,6 +52,7 @@ struct history_hosts_options {
     struct tls_context *tls;   /* For connections to other servers. */
     const uint8_t *cluster_id; /* 16 bytes. */
     const char *witness;       /* The witness's URL or file, or NULL. */
+    const char *witness_key;
     uint64_t witness_entries;
     const char *dir;                           /* The data directory. */
     const struct audit_settings *audit;        /* NULL: there is no sink. */

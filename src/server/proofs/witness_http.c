@@ -27,9 +27,11 @@ static void prepare(const struct libcurl *lib, CURL *curl, const char *url, stru
 }
 
 /* Send the prepared request and parse the response. */
-static void perform(const struct libcurl *lib, CURL *curl, struct witness_response *answer)
+static void perform(const struct libcurl *lib, CURL *curl, const struct note_key *key,
+    struct bytes request, struct witness_response *answer)
 {
     AUTO(buffer_deinit) struct buffer body = {.size_max = WITNESS_RESPONSE_MAX};
+    struct witness_request sent;
     char why[CURL_ERROR_SIZE] = "";
     CURLcode code;
     long status = 0;
@@ -39,15 +41,17 @@ static void perform(const struct libcurl *lib, CURL *curl, struct witness_respon
     code = lib->curl_easy_perform(curl);
     if (code == CURLE_OK) {
         (void)lib->curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
-        witness_response_read((unsigned)status, buffer_bytes(&body), answer);
+        witness_response_read((unsigned)status, buffer_bytes(&body), key,
+            witness_request_decode(request, &sent) == ERR_OK ? sent.note : bytes_of_string(""),
+            answer);
     } else {
         (void)error_set(&answer->error, ERR_CONNECTION, "%s",
             why[0] != '\0' ? why : lib->curl_easy_strerror(code));
     }
 }
 
-void witness_http_submit(const char *url, struct bytes request, const struct beacon *stop,
-    struct witness_response *out_answer)
+void witness_http_submit(const char *url, const struct note_key *key, struct bytes request,
+    const struct beacon *stop, struct witness_response *out_answer)
 {
     char target[URL_MAX];
     struct libcurl lib;
@@ -66,7 +70,7 @@ void witness_http_submit(const char *url, struct bytes request, const struct bea
         prepare(&lib, curl, target, request);
         (void)lib.curl_easy_setopt(curl, CURLOPT_XFERINFODATA, stop);
         if (length > 0 && (size_t)length < sizeof target) {
-            perform(&lib, curl, out_answer);
+            perform(&lib, curl, key, request, out_answer);
         } else {
             (void)error_set(&out_answer->error, ERR_INVALID, "the witness URL is too long");
         }

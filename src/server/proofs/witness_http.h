@@ -15,9 +15,10 @@
 #define WITNESS_RESPONSE_MAX (64u << 10)
 
 /*
- * Send the encoded `request` to the witness at `url`. Returns within a second once `stop` is set.
+ * Send the encoded `request` to the witness at `url`, whose `key` may be NULL. Returns within a
+ * second once `stop` is set.
  */
-void witness_http_submit(const char *url, struct bytes request, const struct beacon *stop,
-    struct witness_response *out_answer);
+void witness_http_submit(const char *url, const struct note_key *key, struct bytes request,
+    const struct beacon *stop, struct witness_response *out_answer);
 
 #endif

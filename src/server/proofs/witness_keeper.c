@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/auto.h"
 #include "base/backoff.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -26,6 +27,7 @@ enum phase { IDLE, READING, PROVING, SENDING };
 
 struct witness_keeper {
     struct witness_keeper_options options;
+    struct note_key *key; /* The witness's; NULL: it is not known. */
     struct env_timer *timer;
     struct env_worker *worker;
     enum phase phase;
@@ -63,7 +65,8 @@ static void finish_attempt(
         trace(TRACE_ERROR, "witness", "the log is inconsistent with the witness's checkpoint: %s",
             error->text);
     } else if (state == STATUS_WITNESS_AWAY && keeper->stat.state != state) {
-        trace(TRACE_WARNING, "witness", "cannot submit a checkpoint, will retry: %s", error->text);
+        trace(TRACE_WARNING, "witness", "the checkpoint is not confirmed, will retry: %s",
+            error->text);
     } else if (state == STATUS_WITNESS_GOOD && keeper->stat.state != state) {
         trace(TRACE_INFO, "witness", "the witness has confirmed the log up to entry %" PRIu64,
             keeper->size);
@@ -120,7 +123,7 @@ static void send_checkpoint(struct env_job *job)
     struct bytes request = buffer_bytes(&keeper->request);
 
     if (is_url(options->target)) {
-        witness_http_submit(options->target, request, &keeper->stop, &keeper->answer);
+        witness_http_submit(options->target, keeper->key, request, &keeper->stop, &keeper->answer);
     } else {
         witness_file_submit(options->env, options->target, prover_host_key(options->prover),
             request, &keeper->answer);
@@ -292,6 +295,21 @@ static void on_timer(void *data)
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
 
+const char *witness_keeper_problem(const char *target, const char *key)
+{
+    AUTO(note_key_destroy) struct note_key *parsed = NULL;
+
+    if (key == NULL) {
+        return NULL;
+    }
+    if (target == NULL || !is_url(target)) {
+        return "--witness-key needs --witness with a URL";
+    }
+    return note_key_read(bytes_of_string(key), &parsed, NULL) == ERR_OK
+               ? NULL
+               : "--witness-key: expected an Ed25519 verifier key, NAME+ID+KEY";
+}
+
 enum err witness_keeper_create(
     const struct witness_keeper_options *options, struct witness_keeper **out_keeper)
 {
@@ -305,6 +323,9 @@ enum err witness_keeper_create(
     keeper->stat.state = STATUS_WITNESS_WAITING;
     buffer_init(&keeper->request, WITNESS_REQUEST_MAX);
     err = env_worker_create(options->env, "witness", &keeper->worker);
+    if (err == ERR_OK && options->key != NULL) {
+        err = note_key_read(bytes_of_string(options->key), &keeper->key, NULL);
+    }
     if (err == ERR_OK) {
         err = env_timer_create(options->env, on_timer, keeper, &keeper->timer);
     }
@@ -344,6 +365,7 @@ void witness_keeper_destroy(struct witness_keeper **pointer)
     env_worker_destroy(&keeper->worker);
     CHECK(keeper->phase == IDLE);
     env_timer_destroy(&keeper->timer);
+    note_key_destroy(&keeper->key);
     buffer_deinit(&keeper->request);
     free(keeper);
 }

@@ -32,10 +32,14 @@ struct witness_keeper_options {
     struct replica *replica;
     struct prover_host *prover;
     const char *target; /* The URL of a witness (witness_http.h), else a file (witness_file.h). */
+    const char *key;    /* The verifier key of a URL's witness. NULL: nothing is confirmed. */
     uint64_t entries;   /* 0: WITNESS_ENTRIES. */
 };
 
-/* Fails with ERR_NO_MEMORY or ERR_TOO_MANY. */
+/* Why these options, which may be NULL, are invalid; NULL if they are valid. */
+const char *witness_keeper_problem(const char *target, const char *key);
+
+/* Fails with ERR_NO_MEMORY, ERR_TOO_MANY, or ERR_MALFORMED for an invalid key. */
 MUST_USE enum err witness_keeper_create(
     const struct witness_keeper_options *options, struct witness_keeper **out_keeper);
 

@@ -64,13 +64,23 @@ enum err witness_request_decode(struct bytes text, struct witness_request *out_r
     return ERR_OK;
 }
 
-void witness_response_read(unsigned code, struct bytes body, struct witness_response *out_answer)
+void witness_response_read(unsigned code, struct bytes body, const struct note_key *key,
+    struct bytes note, struct witness_response *out_answer)
 {
+    struct bytes rest = body;
     struct bytes line = {0};
 
     *out_answer = (struct witness_response){.verdict = WITNESS_UNREACHABLE};
-    (void)text_next(&body, '\n', &line);
-    if (code == 200) {
+    (void)text_next(&rest, '\n', &line);
+    if (code == 200 && key == NULL) {
+        (void)error_set(&out_answer->error, ERR_UNAUTHORIZED,
+            "the witness responded with 200, but its cosignature cannot be verified without "
+            "--witness-key");
+    } else if (code == 200 && !note_is_cosigned(key, note, body)) {
+        (void)error_set(&out_answer->error, ERR_UNAUTHORIZED,
+            "the witness responded with 200, but without a valid cosignature by %s",
+            note_key_name(key));
+    } else if (code == 200) {
         out_answer->verdict = WITNESS_ACCEPTED;
     } else if (code == 409 && text_read_uint(line, &out_answer->size)) {
         out_answer->verdict = WITNESS_CONFLICT;

@@ -12,6 +12,7 @@
 
 #include "base/error.h"
 #include "log/checkpoint.h"
+#include "security/note.h"
 
 #define WITNESS_REQUEST_MAX (32u << 10)
 
@@ -41,7 +42,9 @@ struct witness_response {
     struct error error; /* The reason, unless the result is WITNESS_ACCEPTED or WITNESS_CONFLICT. */
 };
 
-/* Interpret a witness's HTTP response. */
-void witness_response_read(unsigned code, struct bytes body, struct witness_response *out_answer);
+/* Interpret a witness's HTTP response to the checkpoint `note`. It has accepted only if it has
+ * signed that with `key`, which may be NULL. */
+void witness_response_read(unsigned code, struct bytes body, const struct note_key *key,
+    struct bytes note, struct witness_response *out_answer);
 
 #endif

@@ -12,9 +12,11 @@
 
 #include <netinet/in.h>
 
+#include "base/auto.h"
+#include "unit/server/proofs/cosignature_sample.h"
 #include "unit/unit.h"
 
-#define REQUEST "old 0\n\nreckon.dev/x\n1\nroot\n"
+#define REQUEST "old 0\n\n" SAMPLE_NOTE
 
 static char url[64];
 static pid_t server;
@@ -61,8 +63,10 @@ static struct witness_response ask(uint64_t stop)
 {
     struct witness_response answer;
     struct beacon beacon = {stop};
+    AUTO(note_key_destroy) struct note_key *key = NULL;
 
-    witness_http_submit(url, bytes_of(REQUEST, strlen(REQUEST)), &beacon, &answer);
+    assert_int_equal(note_key_read(bytes_of_string(SAMPLE_KEY), &key, NULL), ERR_OK);
+    witness_http_submit(url, key, bytes_of(REQUEST, strlen(REQUEST)), &beacon, &answer);
     (void)kill(server, SIGKILL);
     assert_int_equal(waitpid(server, NULL, 0), server);
     return answer;
@@ -71,6 +75,8 @@ static struct witness_response ask(uint64_t stop)
 TEST(the_response_of_the_witness_is_returned)
 {
     begin("200 OK\r\nContent-Length: 4\r\n\r\nsig\n");
+    assert_int_equal(ask(0).verdict, WITNESS_UNREACHABLE);
+    begin("200 OK\r\n\r\n" SAMPLE_COSIGNATURE);
     assert_int_equal(ask(0).verdict, WITNESS_ACCEPTED);
     begin("409 Conflict\r\nContent-Type: text/x.tlog.size\r\nContent-Length: 3\r\n\r\n12\n");
     assert_int_equal(ask(0).size, 12);

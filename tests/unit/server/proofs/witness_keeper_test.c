@@ -10,6 +10,7 @@
 
 #include "support/polling.h"
 #include "support/reckon_rig.h"
+#include "unit/server/proofs/cosignature_sample.h"
 #include "unit/unit.h"
 
 #define DATA "--data", rig.servers[1].data
@@ -141,4 +142,13 @@ TEST_WITH(a_witness_is_unavailable_while_its_disk_hangs, set_up, tear_down)
     assert_int_equal(fcntl(fd, F_SETLEASE, F_UNLCK), 0);
     assert_int_equal(close(fd), 0);
     await_all();
+}
+
+TEST(a_key_must_be_valid_and_needs_an_http_witness)
+{
+    assert_null(witness_keeper_problem(NULL, NULL));
+    assert_null(witness_keeper_problem("https://witness.example", SAMPLE_KEY));
+    assert_non_null(witness_keeper_problem("https://witness.example", "x" SAMPLE_KEY));
+    assert_non_null(witness_keeper_problem("/mnt/checkpoints", SAMPLE_KEY));
+    assert_non_null(witness_keeper_problem(NULL, SAMPLE_KEY));
 }

@@ -5,6 +5,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "unit/server/proofs/cosignature_sample.h"
 #include "unit/unit.h"
 
 #define HASH "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=\n"
@@ -43,18 +44,40 @@ TEST(responses_are_parsed)
         const char *body;
         enum witness_verdict verdict;
         uint64_t size;
-    } answers[] = {{200, "\xe2\x80\x94 w/1 AAAA\n", WITNESS_ACCEPTED, 0},
+    } answers[] = {{200, SAMPLE_COSIGNATURE, WITNESS_ACCEPTED, 0},
+        {200, "\u2014 w/0 AAAA\n" SAMPLE_COSIGNATURE, WITNESS_ACCEPTED, 0},
+        {200, "\u2014 w/1 AAAA\n", WITNESS_UNREACHABLE, 0},
+        {200, SAMPLE_POSTDATED, WITNESS_UNREACHABLE, 0},
+        {200, "<html>Please sign in</html>\n", WITNESS_UNREACHABLE, 0},
+        {200, "", WITNESS_UNREACHABLE, 0}, {202, SAMPLE_COSIGNATURE, WITNESS_UNREACHABLE, 0},
         {409, "12\n", WITNESS_CONFLICT, 12}, {409, "0\n", WITNESS_CONFLICT, 0},
         {409, "what?\n", WITNESS_UNREACHABLE, 0}, {422, "no\n", WITNESS_CONTRADICTS, 0},
         {404, "", WITNESS_UNREACHABLE, 0}, {503, "later\n", WITNESS_UNREACHABLE, 0}};
+    AUTO(note_key_destroy) struct note_key *key = NULL;
 
+    assert_int_equal(note_key_read(bytes_of_string(SAMPLE_KEY), &key, NULL), ERR_OK);
     for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++) {
         struct witness_response answer;
 
-        witness_response_read(answers[i].code, bytes_of_string(answers[i].body), &answer);
+        witness_response_read(answers[i].code, bytes_of_string(answers[i].body), key,
+            bytes_of_string(SAMPLE_NOTE), &answer);
         assert_int_equal(answer.verdict, answers[i].verdict);
         assert_int_equal(answer.size, answers[i].size);
         assert_int_equal(answer.error.code == ERR_OK,
             answer.verdict == WITNESS_ACCEPTED || answer.verdict == WITNESS_CONFLICT);
     }
+}
+
+TEST(a_cosignature_confirms_nothing_without_the_key_or_for_another_checkpoint)
+{
+    AUTO(note_key_destroy) struct note_key *key = NULL;
+    const struct bytes body = bytes_of_string(SAMPLE_COSIGNATURE);
+    struct witness_response answer;
+
+    witness_response_read(200, body, NULL, bytes_of_string(SAMPLE_NOTE), &answer);
+    assert_int_equal(answer.verdict, WITNESS_UNREACHABLE);
+    assert_non_null(strstr(answer.error.text, "--witness-key"));
+    assert_int_equal(note_key_read(bytes_of_string(SAMPLE_KEY), &key, NULL), ERR_OK);
+    witness_response_read(200, body, key, bytes_of_string("x" SAMPLE_NOTE), &answer);
+    assert_int_equal(answer.verdict, WITNESS_UNREACHABLE);
 }
