@@ -5,6 +5,7 @@
 
 #include "api/admission/exchange_admission.h"
 #include "api/answer.h"
+#include "api/audit/exchange_audit.h"
 #include "api/identity/exchange_identity.h"
 #include "api/node_rights.h"
 #include "base/auto.h"
@@ -245,7 +246,7 @@ static void answer_token(struct exchange *exchange, const struct account_token *
         exchange_fail_err(exchange, tree.err);
         return;
     }
-    exchange_answer(exchange, 201, doc);
+    exchange_audit_issue(exchange, token);
 }
 
 /* The token that admission mounts into every pod is valid for a year, because some programs read it

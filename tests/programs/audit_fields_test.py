@@ -19,7 +19,8 @@ POLICY = {
     "rules": [
         {"level": "None", "resources": [{"resources": ["configmaps"], "resourceNames": ["quiet"]}]},
         {"level": "Metadata", "userGroups": ["dev"]},
-        {"level": "Metadata", "users": ["ann"], "resources": [{"resources": ["secrets"]}]},
+        {"level": "Metadata", "users": ["ann"],
+         "resources": [{"resources": ["secrets", "serviceaccounts/token"]}]},
         {"level": "Request", "users": ["ann"], "verbs": ["patch"],
          "resources": [{"group": "apps", "resources": ["*/scale"]}]},
         {"level": "Metadata", "users": ["ann"],
@@ -61,6 +62,8 @@ REQUESTS = [
     (201, "POST", APPS, harness.deployment("web", 0, {"app": "web"}), {}),
     (200, "PATCH", APPS + "/web/scale", {"spec": {"replicas": 1}}, MERGE),
     (201, "POST", CORE + "/serviceaccounts", resource("v1", "ServiceAccount", "app"), {}),
+    (201, "POST", CORE + "/serviceaccounts/app/token", {
+        "apiVersion": "authentication.k8s.io/v1", "kind": "TokenRequest", "spec": {}}, {}),
     (201, "POST", CORE + "/pods",
      resource("v1", "Pod", "one", spec={**POD, "serviceAccountName": "app"}), {}),
     (200, "PATCH", CORE + "/pods/one/status", {"status": {"message": "hello"}}, MERGE),
@@ -116,7 +119,8 @@ def normalize(event):
     text = re.sub(TIME + "Z", "TIME", text)
     event = json.loads(re.sub(r'"resourceVersion": "\d+"', '"resourceVersion": "N"', text))
     event["annotations"] = [event["annotations"].get(key) for key in (
-        "authorization.k8s.io/decision", POD_SECURITY + "audit-violations")]
+        "authorization.k8s.io/decision", POD_SECURITY + "audit-violations",
+        "authentication.kubernetes.io/issued-credential-id")]
     if event["responseStatus"]["code"] == 403:
         for key in "message", "details":
             event["responseStatus"].pop(key, None)

@@ -3,9 +3,12 @@
 
 #include "api/audit/audit.h"
 #include "api/errors/exchange_errors.h"
+#include "api/exchange_write_impl.h"
 #include "base/auto.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/timestamp.h"
+#include "base/try.h"
 #include "base/utf8.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
@@ -116,20 +119,14 @@ static bool is_in_group(const struct core_actor *actor, const char *group)
     return false;
 }
 
-/* Whether the user is not a service account, a node or a server. Impersonating one of those does
- * not hide a person's reads. */
-static bool is_by_person(const struct core_actor *actor)
+/* Whether the user is a node or a server, whose reads and tokens are not recorded. A node gets only
+ * those of its pods. Impersonating one hides nothing. */
+static bool is_exempt(const struct core_actor *actor)
 {
-    static const char account[] = "system:serviceaccount:";
-    struct bytes impersonator = actor->credential, word; /* "METHOD as NAME" */
-
-    if (text_is(actor->method, "impersonation") && text_next(&impersonator, ' ', &word) &&
-        text_next(&impersonator, ' ', &word) && !text_begins(impersonator, account)) {
-        return true;
-    }
-    return !text_begins(actor->user, account) &&
-           !(text_begins(actor->user, "system:node:") && is_in_group(actor, "system:nodes")) &&
-           !(text_begins(actor->user, "server:") && is_in_group(actor, PKI_ORGANIZATION_SERVERS));
+    return ((text_begins(actor->user, "system:node:") && is_in_group(actor, "system:nodes")) ||
+               (text_begins(actor->user, "server:") &&
+                   is_in_group(actor, PKI_ORGANIZATION_SERVERS))) &&
+           !text_is(actor->method, "impersonation");
 }
 
 /* Whether the response reveals an object although the request left no log entry: a read, a dry run
@@ -170,7 +167,7 @@ bool exchange_audit_allow(struct exchange *exchange)
     const struct audit *audit = exchange->shared->audit;
 
     if ((exchange->route.place != ROUTE_RECORD && !is_about_secrets(&exchange->route)) ||
-        (audit != NULL && !audit_is_full(audit)) || !is_by_person(&exchange->actor)) {
+        (audit != NULL && !audit_is_full(audit)) || is_exempt(&exchange->actor)) {
         return true;
     }
     exchange_refuse(exchange, 429, "TooManyRequests",
@@ -215,7 +212,7 @@ void exchange_audit_open(
 
     /* Lists and watches were recorded when they started. */
     if (kind->builtin != KIND_SECRET || exchange->route.verb == ROUTE_LIST ||
-        exchange->route.verb == ROUTE_WATCH || !is_by_person(&exchange->actor) ||
+        exchange->route.verb == ROUTE_WATCH || is_exempt(&exchange->actor) ||
         object_key_decode(encoded, &key) != ERR_OK) {
         return;
     }
@@ -269,7 +266,7 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
         event.annotations = buffer_bytes(&annotations);
     }
     if (!is_refused && event.annotations.size == 0 &&
-        (!event.reads_secrets || !is_by_person(&exchange->actor))) {
+        (!event.reads_secrets || is_exempt(&exchange->actor))) {
         return;
     }
     if (route->place == ROUTE_OBJECTS && route->kind != NULL) {
@@ -292,4 +289,70 @@ void exchange_audit_fork(struct exchange *exchange)
         .reads_secrets = true, .verb = bytes_of_string("get"), .path = exchange->head.target};
 
     record(exchange, &event);
+}
+
+/* -- Issued tokens ----------------------------------------------------------------------------- */
+
+/* The token's annotations come first, so that those of admission cannot displace them. */
+static enum err annotate_token(
+    struct exchange *exchange, const struct account_token *token, struct buffer *out)
+{
+    const struct doc *admitted = &exchange->admission.annotations;
+    struct admission_report report = {.annotations = doc_object()};
+    struct tree tree = {.arena = &exchange->arena};
+    char expires[TIMESTAMP_SIZE + 1];
+
+    timestamp_write(1000 * (uint64_t)token->expires, expires);
+    /* As in kubernetes, pkg/registry/core/serviceaccount/storage/token.go. */
+    tree_set(&tree, &report.annotations, "authentication.kubernetes.io/issued-credential-id",
+        tree_format(&tree, "JTI=%.*s", TEXT_OF(token->id)));
+    tree_set(&tree, &report.annotations, "reckon.dev/issued-credential-expires", doc_text(expires));
+    for (uint32_t i = 0; i < tree_count(admitted); i++) {
+        tree_set_bytes(
+            &tree, &report.annotations, doc_key(&admitted->members[i]), admitted->members[i].value);
+    }
+    TRY(tree.err);
+    return admission_report_pack(&report, out);
+}
+
+static enum err encode_token(struct exchange *exchange, const struct account_token *token)
+{
+    AUTO(buffer_deinit) struct buffer annotations = {.size_max = ADMISSION_ANNOTATIONS_MAX};
+    struct audit_observation event = {.code = 201,
+        .verb = bytes_of_string("create"),
+        .resource = bytes_of_string("serviceaccounts"),
+        .subresource = bytes_of_string("token"),
+        .namespace = token->namespace,
+        .name = token->name};
+
+    TRY(annotate_token(exchange, token, &annotations));
+    event.annotations = buffer_bytes(&annotations);
+    set_actor(exchange, &event);
+    TRY(exchange_begin_command(exchange));
+    return audit_observation_encode(&event, 1, &exchange->command);
+}
+
+static void on_token_recorded(struct exchange *exchange)
+{
+    if (exchange->write.result == ERR_OK) {
+        exchange_answer(exchange, 201, &exchange->doc);
+    } else {
+        exchange_fail_err(exchange, exchange->write.result);
+    }
+}
+
+void exchange_audit_issue(struct exchange *exchange, const struct account_token *token)
+{
+    enum err err;
+
+    if (is_exempt(&exchange->actor)) {
+        exchange_answer(exchange, 201, &exchange->doc);
+        return;
+    }
+    err = encode_token(exchange, token);
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    exchange_write_access(exchange, on_token_recorded);
 }

@@ -32,7 +32,7 @@ bool exchange_audit_origin(struct exchange *exchange);
 bool exchange_audit_allow(struct exchange *exchange);
 
 /*
- * Call when the request is answered with `code`, or starts streaming (0). Secret reads by users,
+ * Call when the request is answered with `code`, or starts streaming (0). Secret reads,
  * denied requests and those with audit annotations that wrote nothing are then written to the audit
  * log asynchronously.
  */
@@ -48,5 +48,9 @@ void exchange_audit_open(
 
 /* Record that the response may show these Secrets. An empty namespace or name stands for all. */
 void exchange_audit_secrets(struct exchange *exchange, struct bytes namespace, struct bytes name);
+
+/* Send exchange->doc, the response that has `token`, once the log has a record of the token. If the
+ * log does not take that, the request fails. */
+void exchange_audit_issue(struct exchange *exchange, const struct account_token *token);
 
 #endif

@@ -122,7 +122,8 @@ static struct bytes cell_of(struct history_printer *writing, const struct doc *i
             GET_TEXT(item, ImageRun.namespace), GET_TEXT(item, ImageRun.pod));
     }
     if (path == FIELD(SecretRead.name) && object_name_is_used(stdout)) {
-        return object_name_format(writing->tree.arena, bytes_of_string("secret"),
+        return object_name_format(writing->tree.arena,
+            bytes_of_string(HAS(item, SecretRead.token) ? "serviceaccount" : "secret"),
             GET_TEXT(item, SecretRead.namespace), GET_TEXT(item, SecretRead.name));
     }
     if (HAS(value, Author.entry)) { /* The author of a change. */
@@ -287,7 +288,24 @@ static void write_reads(struct history_printer *writing, const struct doc *answe
         {"COUNT", FIELD(SecretRead.count), false},
         {"ADDRESS", FIELD(SecretRead.who.address), false},
         {"WITH", FIELD(SecretRead.who.with), true}, {"ENTRY", FIELD(SecretRead.who.entry), true},
-        {0}};
+        {"LAST", FIELD(SecretRead.last), false},
+        {"CREDENTIAL", FIELD(SecretRead.who.credential), true}, {0}};
+
+    write_report(writing, columns, answer);
+}
+
+static void write_tokens(struct history_printer *writing, const struct doc *answer)
+{
+    const bool is_terminal = object_name_is_used(stdout);
+    const struct column columns[] = {{"TIME", FIELD(SecretRead.who.time), false},
+        {"USER", FIELD(SecretRead.who), false},
+        {"IMPERSONATOR", FIELD(SecretRead.who.impersonator), true},
+        {"NAMESPACE", FIELD(SecretRead.namespace), is_terminal},
+        {is_terminal ? "OBJECT" : "NAME", FIELD(SecretRead.name), false},
+        {"TOKEN ID", FIELD(SecretRead.token), false}, {"EXPIRES", FIELD(SecretRead.expires), false},
+        {"ADDRESS", FIELD(SecretRead.who.address), false},
+        {"WITH", FIELD(SecretRead.who.with), true}, {"ENTRY", FIELD(SecretRead.who.entry), true},
+        {"CREDENTIAL", FIELD(SecretRead.who.credential), true}, {0}};
 
     write_report(writing, columns, answer);
 }
@@ -306,7 +324,8 @@ static enum exit_code run(const struct arguments *arguments, enum query_verb ver
         problem = "--at excludes --since and --to";
     }
     if (problem != NULL) {
-        (void)fprintf(stderr, "reckon audit %s: %s\n", query_verb_name(verb), problem);
+        (void)fprintf(stderr, "reckon audit %s: %s\n",
+            on_answered == write_tokens ? "tokens" : query_verb_name(verb), problem);
         return EXIT_CODE_USAGE;
     }
     /* Without -n, report on all namespaces. Defaulting to the kubeconfig's namespace would silently
@@ -335,4 +354,15 @@ enum exit_code run_audit_changes(const struct arguments *arguments)
 enum exit_code run_audit_reads(const struct arguments *arguments)
 {
     return run(arguments, QUERY_READS, arguments->operands[0], write_reads);
+}
+
+enum exit_code run_audit_tokens(const struct arguments *arguments)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = DOC_SIZE_MAX};
+    const char *account = arguments->operands[0];
+    const struct bytes object = text_format(&arena, "serviceaccounts%s%s%c",
+        account != NULL ? "/" : "", account != NULL ? account : "", '\0');
+
+    return object.size > 0 ? run(arguments, QUERY_READS, (const char *)object.base, write_tokens)
+                           : EXIT_CODE_FAILED;
 }

@@ -39,7 +39,7 @@ static const struct {
     {"rollback", "roll back an object, a namespace or the cluster"},
     {"undelete", "restore a deleted object or namespace"},
     {NULL, "Audit"},
-    {"audit", "report on permissions, Secret reads, images and changes"},
+    {"audit", "report on permissions, Secret reads, tokens, images and changes"},
     {"log", "show, export and verify the audit log"},
     {NULL, "Operate a cluster"},
     {"status", "show the status of a server and its cluster"},

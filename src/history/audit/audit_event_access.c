@@ -8,6 +8,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "history/replay/entries/access_record.h"
 #include "state/registry/type_registry.h"
 
 enum { QUERY_MAX = 4 * ENTRY_BODY_MAX, NUMBER_SIZE = 24 };
@@ -131,7 +132,8 @@ static void add_response(
         tree_set(
             tree, &draft->annotations, "reckon.dev/count", tree_format(tree, "%" PRId64, count));
     }
-    if (code < 400 && !draft->is_stream && !is_read(draft->request.verb)) {
+    if (code < 400 && !draft->is_stream && !is_read(draft->request.verb) &&
+        access_record_token(record).id.size == 0) {
         tree_set(tree, &draft->annotations, "reckon.dev/unchanged", doc_text("true"));
     }
 }

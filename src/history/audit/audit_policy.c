@@ -347,10 +347,9 @@ static bool asks_for_reads(const struct audit_policy *policy, const struct doc *
 
 static bool asks_for_unstored(const struct audit_policy *policy, const struct doc *rule)
 {
-    static const char *const unstored[] = {"serviceaccounts/token", "tokenreviews",
-        "subjectaccessreviews", "localsubjectaccessreviews", "selfsubjectaccessreviews",
-        "selfsubjectrulesreviews", "selfsubjectreviews", "pods/proxy", "services/proxy",
-        "nodes/proxy", "*/proxy", NULL};
+    static const char *const unstored[] = {"tokenreviews", "subjectaccessreviews",
+        "localsubjectaccessreviews", "selfsubjectaccessreviews", "selfsubjectrulesreviews",
+        "selfsubjectreviews", "pods/proxy", "services/proxy", "nodes/proxy", "*/proxy", NULL};
     const struct doc *items = GET_LIST(rule, AuditRule.resources);
     uint32_t total;
 
@@ -401,9 +400,8 @@ void audit_policy_warn(
         const char *text;
     } gaps[] = {
         {asks_for_reads, "reads are not recorded, except denied ones and reads of Secrets by users "
-                         "other than service accounts and nodes"},
-        {asks_for_unstored,
-            "token requests, reviews and proxy requests are not recorded unless they are denied"},
+                         "other than nodes"},
+        {asks_for_unstored, "reviews and proxy requests are not recorded unless they are denied"},
         {asks_for_receipt,
             "there are no events of the stage RequestReceived; add it to omitStages"},
     };

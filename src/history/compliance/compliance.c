@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "schema/builtin.h"
 #include "schema/history/history_field.h"
 
 static enum err on_changed(void *data, const struct past_change *change)
@@ -51,13 +52,15 @@ static enum err check_names(const struct compliance *compliance, struct error *e
     const struct query_subject *subject = compliance->subject;
     const struct object_key namespace = {
         .resource = bytes_of_string("namespaces"), .name = subject->namespace};
-    const struct object_key secret = {.resource = bytes_of_string("secrets"),
+    const bool is_account = subject->kind == builtin_kind(KIND_SERVICE_ACCOUNT);
+    const struct object_key object = {
+        .resource = bytes_of_string(is_account ? "serviceaccounts" : "secrets"),
         .namespace = subject->namespace,
         .name = subject->name};
 
     TRY(check_name(compliance, "namespace", namespace, error));
     return compliance->question->verb == QUERY_READS
-               ? check_name(compliance, "secret", secret, error)
+               ? check_name(compliance, is_account ? "serviceaccount" : "secret", object, error)
                : ERR_OK;
 }
 

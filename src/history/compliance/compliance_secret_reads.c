@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The reads query: the access records of requests that returned a Secret, or may have. */
+/* The reads query: the access records of requests that returned a Secret or a token, or may have.
+ */
 #include "history/compliance/compliance_impl.h"
 
 #include "base/auto.h"
@@ -7,6 +8,7 @@
 #include "base/try.h"
 #include "history/replay/entries/access_record.h"
 #include "history/replay/index/log_index_store.h"
+#include "schema/builtin.h"
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
 
@@ -21,6 +23,17 @@ struct search {
     uint64_t end_ms;             /* The end of the period. */
     uint64_t created; /* The entry that created the named Secret in the period; else 0. */
     bool has_losses;
+    bool is_for_tokens; /* The subject is ServiceAccounts, not Secrets. */
+    struct map series;  /* Of struct series, by series_key(). */
+};
+
+/* The records of a service account that one row combines. An operator adds one every ten minutes,
+ * and replaces its token every hour. */
+struct series {
+    uint32_t row;
+    int64_t count;
+    uint64_t last_ms; /* 0: there is only one record. */
+    bool has_other_tokens;
 };
 
 static bool overlaps(struct bytes wanted, struct bytes recorded)
@@ -47,6 +60,7 @@ static enum err add_item(
     struct compliance *compliance, const struct past_change *change, const struct doc *record)
 {
     struct tree *tree = &compliance->tree;
+    const struct access_record_token token = access_record_token(record);
     struct doc item = doc_object();
 
     if (compliance->items.count >= COMPLIANCE_ROWS_MAX) {
@@ -59,8 +73,85 @@ static enum err add_item(
         SET_FIELD(tree, &item, SecretRead.count, doc_int(tree_int(record, "count")));
     }
     SET_FIELD(tree, &item, SecretRead.who, query_author(compliance->query, tree, change));
+    if (token.id.size > 0) {
+        SET_FIELD(tree, &item, SecretRead.token, tree_copy_text(tree, token.id));
+        SET_FIELD(tree, &item, SecretRead.expires, tree_copy_text(tree, token.expires));
+    }
     tree_append(tree, &compliance->items, item);
     return tree->err;
+}
+
+/* Only the tokens that are bound to pods count as one credential. */
+static struct bytes series_key(
+    struct arena *arena, const struct actor *actor, const struct doc *record)
+{
+    const bool is_of_pod = doc_get(tree_at(record, "user.extra"),
+                               bytes_of_string("authentication.kubernetes.io/pod-uid")) != NULL;
+    const struct bytes credential = is_of_pod ? bytes_of_string("") : actor->credential;
+
+    return text_format(arena, "%.*s/%.*s/%.*s/%.*s/%.*s/%.*s", TEXT_OF(actor->user),
+        TEXT_OF(credential), TEXT_OF(actor->source), TEXT_OF(request_of(record)),
+        TEXT_OF(tree_text(record, "namespace")), TEXT_OF(tree_text(record, "name")));
+}
+
+static enum err add_to_series(
+    struct search *search, const struct past_change *change, const struct doc *record)
+{
+    struct compliance *compliance = search->compliance;
+    const struct actor *actor = &change->header->actor;
+    struct bytes key = series_key(&search->scratch, actor, record);
+    struct series *series = map_get(&search->series, key);
+
+    if (series != NULL) {
+        series->count += tree_int(record, "count");
+        series->last_ms = change->header->time_ms;
+        series->has_other_tokens |= !bytes_are_equal(actor->credential,
+            GET_TEXT(&compliance->items.elements[series->row], SecretRead.who.credential));
+        return ERR_OK;
+    }
+    series = arena_alloc(compliance->tree.arena, sizeof *series);
+    key.base = arena_copy(compliance->tree.arena, key);
+    if (series == NULL || key.base == NULL || key.size == 0) {
+        return ERR_NO_MEMORY;
+    }
+    *series = (struct series){.row = compliance->items.count, .count = tree_int(record, "count")};
+    TRY(add_item(compliance, change, record));
+    return map_set(&search->series, key, series);
+}
+
+static void complete_series(struct search *search)
+{
+    struct tree *tree = &search->compliance->tree;
+    uint32_t cursor = 0;
+    struct bytes key;
+    void *value;
+
+    while (map_next(&search->series, &cursor, &key, &value)) {
+        const struct series *series = value;
+        struct doc *item = &search->compliance->items.elements[series->row];
+
+        if (series->last_ms != 0) {
+            SET_FIELD(tree, item, SecretRead.count, doc_int(series->count));
+            SET_FIELD(tree, item, SecretRead.last, coverage_time(tree, series->last_ms));
+        }
+        if (series->has_other_tokens) {
+            struct doc who = tree_shallow(tree, GET(item, SecretRead.who));
+
+            (void)doc_object_remove(&who, KEY_BYTES(Author.credential));
+            SET_FIELD(tree, item, SecretRead.who, who);
+        }
+    }
+}
+
+static bool is_wanted(const struct search *search, const struct doc *record)
+{
+    const struct query_subject *subject = search->compliance->subject;
+    const bool is_of_type =
+        search->is_for_tokens ? record->type == DOC_NULL || access_record_token(record).id.size > 0
+                              : access_record_reads_secrets(record);
+
+    return is_of_type && overlaps(subject->namespace, tree_text(record, "namespace")) &&
+           overlaps(subject->name, tree_text(record, "name"));
 }
 
 static enum err on_entry(void *data, const struct archive_entry *entry)
@@ -84,10 +175,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     }
     arena_reset(&search->scratch);
     record = access_record_read(entry, &search->scratch);
-    if (!access_record_reads_secrets(&record) ||
-        !overlaps(compliance->subject->namespace, tree_text(&record, "namespace")) ||
-        !overlaps(compliance->subject->name, tree_text(&record, "name")) ||
-        !query_is_visible(compliance->query, &change)) {
+    if (!is_wanted(search, &record) || !query_is_visible(compliance->query, &change)) {
         return ERR_OK;
     }
     /* Only a watch can deliver what comes after its record. */
@@ -95,8 +183,8 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
         !text_is(tree_text(&record, "verb"), "watch")) {
         if (record.type != DOC_NULL && header.time_ms + COVERAGE_REPEATS_MS > search->end_ms) {
             coverage_add(compliance->query->coverage, COVERAGE_SCOPE,
-                bytes_of_string("repeats of a read from before the period may be missing, because "
-                                "they are logged up to ten minutes late: use an earlier --since"));
+                bytes_of_string("repeats of an earlier read may be missing, because they are "
+                                "logged up to ten minutes late"));
         }
         return ERR_OK;
     }
@@ -108,6 +196,11 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     if (record.type == DOC_NULL) {
         coverage_add(compliance->query->coverage, COVERAGE_ERASED,
             bytes_of_string("a record was erased from the log, and may have been such a read"));
+    }
+    if (!search->is_for_tokens && record.type != DOC_NULL &&
+        text_is(header.actor.method, "token") &&
+        text_begins(header.actor.user, "system:serviceaccount:")) {
+        return add_to_series(search, &change, &record);
     }
     return add_item(compliance, &change, &record);
 }
@@ -125,6 +218,12 @@ static enum err find_blocks(
             : subject->namespace};
     enum err err = ERR_OK;
 
+    if (search->is_for_tokens) {
+        *out_blocks = LOG_INDEX_ALL;
+        return log_index_store_has_tokens(store)
+                   ? log_index_store_find(store, LOG_INDEX_TOKEN, any, out_blocks)
+                   : ERR_OK;
+    }
     *out_blocks = log_index_store_has_reads(store) ? 0 : LOG_INDEX_ALL;
     for (size_t i = 0; i < sizeof terms / sizeof terms[0] && err == ERR_OK; i++) {
         uint32_t blocks = 0;
@@ -196,11 +295,16 @@ static enum err read_period(struct search *search)
     return ERR_OK;
 }
 
-static void describe_scope(struct compliance *compliance)
+static void describe_scope(struct compliance *compliance, bool is_for_tokens)
 {
-    static const char *const notes[] = {
-        "the log does not record reads by service accounts, nodes and servers, or of a value in a "
-        "pod. To see who could read it, run reckon audit who-can",
+    static const char *const token_notes[] = {
+        "the log does not record the tokens that nodes obtain for their pods, or those that "
+        "servers before 0.11.0 issued",
+        "tokens in Secrets are omitted (reckon audit changes, reckon audit reads)", NULL};
+    static const char *const secret_notes[] = {
+        "the log does not record reads by nodes and servers, or of a value in a pod. Servers "
+        "before 0.11.0 did not record reads by service accounts. To see who could read it, run "
+        "reckon audit who-can",
         "* stands for any name: a list, watch or fork, or gets of too many names to record each. "
         "Selectors are not recorded",
         "a watch is listed if it began up to an hour before the period; for longer ones, use an "
@@ -208,14 +312,15 @@ static void describe_scope(struct compliance *compliance)
         "a server that crashed, or stopped without a quorum, has lost the reads and counts that it "
         "had not logged yet",
         "denied requests are omitted (reckon log show), and so are writes, which also return the "
-        "Secret (reckon audit changes)"};
+        "Secret (reckon audit changes)",
+        NULL};
     const struct history_query *query = compliance->query;
 
     if (query->types != NULL && view_is_mirror(query->types)) {
         coverage_add(compliance->query->coverage, COVERAGE_MIRROR,
-            bytes_of_string(
-                "a mirror does not know who read Secrets in its source cluster: see that "
-                "cluster's audit log"));
+            text_format(compliance->tree.arena,
+                "a mirror does not know who %s in its source cluster: see that cluster's audit log",
+                is_for_tokens ? "obtained tokens" : "read Secrets"));
     }
     if (!(query->flags & QUERY_ACTORS)) {
         coverage_add(compliance->query->coverage, COVERAGE_PERMISSIONS,
@@ -223,27 +328,34 @@ static void describe_scope(struct compliance *compliance)
                 "without get on /record/actors, impersonators, addresses and erased records "
                 "are omitted"));
     }
-    for (size_t i = 0; i < sizeof notes / sizeof notes[0]; i++) {
-        compliance_note(compliance, "scope", bytes_of_string(notes[i]));
+    for (const char *const *note = is_for_tokens ? token_notes : secret_notes; *note != NULL;
+         note++) {
+        compliance_note(compliance, "scope", bytes_of_string(*note));
     }
 }
 
 enum err compliance_find_secret_reads(struct compliance *compliance)
 {
     const struct query_subject *subject = compliance->subject;
-    const struct object_key key = {.resource = bytes_of_string("secrets"),
+    const struct object_key key = {.resource = bytes_of_string(subject->kind->plural),
         .namespace = subject->namespace,
         .name = subject->name.size > 0 ? subject->name : bytes_of_string("any")};
-    struct search search = {.compliance = compliance, .scratch.size_max = COMPLIANCE_SCRATCH_MAX};
+    struct search search = {.compliance = compliance,
+        .scratch.size_max = COMPLIANCE_SCRATCH_MAX,
+        .after = compliance->from.index,
+        .is_for_tokens = subject->kind->builtin == KIND_SERVICE_ACCOUNT};
     struct doc *items = &compliance->items;
     enum err err = object_key_encode(&key, &search.key);
 
-    if (err == ERR_OK) {
+    map_init(&search.series, compliance->seed, COMPLIANCE_ROWS_MAX);
+    if (err == ERR_OK && !search.is_for_tokens) {
         err = find_start(&search);
     }
     if (err == ERR_OK) {
         err = read_period(&search);
     }
+    complete_series(&search);
+    map_deinit(&search.series);
     arena_deinit(&search.scratch);
     for (uint32_t i = 0; i < items->count / 2; i++) {
         const struct doc older = items->elements[i];
@@ -259,6 +371,6 @@ enum err compliance_find_secret_reads(struct compliance *compliance)
         compliance_note(
             compliance, "limit", message); /* `omitted` has no limits of the coverage. */
     }
-    describe_scope(compliance);
+    describe_scope(compliance, search.is_for_tokens);
     return err;
 }

@@ -118,7 +118,8 @@ static enum err resolve_objects(const struct query_question *question, const str
                 TEXT_OF(question->request.type));
         }
     }
-    if (question->verb == QUERY_READS && subject->kind != builtin_kind(KIND_SECRET)) {
+    if (question->verb == QUERY_READS && subject->kind != builtin_kind(KIND_SECRET) &&
+        subject->kind != builtin_kind(KIND_SERVICE_ACCOUNT)) {
         return error_set(error, ERR_INVALID,
             "the log records only reads of Secrets: expected secrets or secret/NAME");
     }

@@ -1,6 +1,6 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""reckon audit reads, the role reckon:auditor, and answers that permissions have narrowed.
+"""reckon audit reads and tokens, the role reckon:auditor, and answers narrowed by permissions.
 
     auditor_test.py RECKON [CASE...]
 """
@@ -8,9 +8,7 @@
 import base64
 import collections
 import json
-import subprocess
 
-from tests.e2e import machine
 from tests.e2e.apply.apply_cluster import (
     binding, deployment, expect, has, main, manifest, server_group)
 
@@ -61,9 +59,6 @@ def reads_are_listed(cluster):
                (ROBOT, "get", "default", "db"): SECRETS + "/db"}
     expect(ask_as(cluster, "mallory", SECRETS + "/db")[0] == 403, "a denied read")
     expect(ask_as(cluster, "audrey", "/record/history?secrets=true")[0] == 200, "it has no Secret")
-    # A service account's own read is not recorded.
-    subprocess.check_output([machine.kubectls()[-1], "get", "--raw", SECRETS,
-                             *cluster.login(ROBOT)])
     for row, path in {**unrelated, **related}.items():
         expect(ask_as(cluster, row[0], path)[0] == 200, path)
     server_group.wait_for("all reads are listed",
@@ -71,13 +66,13 @@ def reads_are_listed(cluster):
     found = rows("secret/db", *since)
     expect(set(found) == set(related), found)
     has(cluster.cli("audit", "reads", "secret/db", "--since", "7d", *auditor),
-        "admin as " + ROBOT, "does not record reads by service accounts")
+        "admin as " + ROBOT, "does not record reads by nodes")
     expect(not rows("secret/db", "--to", since[1]), "the first list was too early")
     write_secret(cluster, "db", "new")
     expect(set(rows("secret/db", "--since", str(cluster.revision())))
            == {("ann", "watch", "*", "*")}, "an earlier watch may still have been open")
     has(cluster.cli("audit", "reads", "secret/db", "--since", str(cluster.revision())),
-        "repeats of a read from before the period may be missing")
+        "repeats of an earlier read may be missing")
     has(cluster.cli("audit", "reads", "secret/bd", *auditor, code=1), 'no secret "bd"')
     expect(ask_as(cluster, "audrey", "/record/reads?type=configmaps")[0] == 400, "only Secrets")
     cluster.run(1, "log", "purge", str(found["ann", "get", "default", "db"]["who"]["entry"]),
@@ -116,6 +111,33 @@ def denials_hide_no_reads_and_a_stop_loses_no_count(cluster):
     denials = [entry["access"]["count"] for entry in cluster.entries()
                if "access" in entry and entry["actor"]["user"].endswith(":scanner")]
     expect(sum(denials) == DENIALS and len(denials) < DENIALS / 2, denials)
+
+
+def a_read_with_a_created_token_leads_to_who_created_it(cluster):
+    cluster.apply([manifest("v1", "ServiceAccount", "robot")])
+    bind_everywhere(cluster, "cluster-admin", "ann", ROBOT)
+    bind_everywhere(cluster, "reckon:auditor", "audrey")
+    write_secret(cluster, "stolen")
+    issued = json.loads(ask_as(cluster, "ann", ACCOUNTS + "/robot/token", "POST",
+                               {"spec": {"expirationSeconds": 86400}})[1])["status"]
+    payload, signature = issued["token"].split(".")[1:]
+    token_id = json.loads(base64.urlsafe_b64decode(payload + "=="))["jti"]
+    auditor = cluster.login("audrey")
+    row = json.loads(cluster.cli("audit", "tokens", "robot", "-o", "json", *auditor))["items"][0]
+    expect((row["who"]["user"], row["name"], row["token"], row["expires"])
+           == ("ann", "robot", token_id, issued["expirationTimestamp"]), row)
+    has(cluster.cli("audit", "tokens", *auditor), "TOKEN ID", token_id, "admin as ann")
+    has(cluster.cli("audit", "tokens", "tobor", *auditor, code=1), 'no serviceaccount "tobor"')
+    with cluster.connect(1, issued["token"]) as robot:
+        robot.get(SECRETS + "/stolen")
+    server_group.wait_for("the read is listed", lambda: (ROBOT, token_id) in {
+        (one["who"]["user"], one["who"].get("credential"))
+        for one in reads_of(cluster, "stolen")["items"]})
+    events = cluster.run(1, "log", "export", "--format", "audit").stdout
+    creation, read = (json.loads(line) for line in events.splitlines() if token_id in line)
+    expect(creation["annotations"]["authentication.kubernetes.io/issued-credential-id"]
+           == read["user"]["extra"]["authentication.kubernetes.io/credential-id"][0], events)
+    expect(signature not in json.dumps(cluster.entries()), "the log does not have the token")
 
 
 def an_auditor_sees_changes_but_no_values(cluster):
@@ -173,4 +195,5 @@ def answers_name_the_missing_permissions(cluster):
 
 if __name__ == "__main__":
     main(1, [reads_are_listed, denials_hide_no_reads_and_a_stop_loses_no_count,
+             a_read_with_a_created_token_leads_to_who_created_it,
              an_auditor_sees_changes_but_no_values, answers_name_the_missing_permissions])

@@ -59,7 +59,9 @@ enum log_index_term_type {
     LOG_INDEX_STATUS_FIELD = 15, /* Of a status update; see log_index_field_text(). */
     LOG_INDEX_HAS_READS = 16,    /* The index has the next type. */
     /* Indexed under access_record_term(), the namespace and the empty text. */
-    LOG_INDEX_SECRET_READ = 17
+    LOG_INDEX_SECRET_READ = 17,
+    LOG_INDEX_HAS_TOKENS = 18, /* The index has the next type. */
+    LOG_INDEX_TOKEN = 19       /* An issued token. The term's text is empty. */
 };
 
 /* The look-up table for terms. */

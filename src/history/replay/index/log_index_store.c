@@ -76,6 +76,11 @@ bool log_index_store_has_reads(struct log_index_store *store)
     return has_marker(store, LOG_INDEX_HAS_READS);
 }
 
+bool log_index_store_has_tokens(struct log_index_store *store)
+{
+    return has_marker(store, LOG_INDEX_HAS_TOKENS);
+}
+
 static enum err open_body(struct log_index_store *store, uint64_t index)
 {
     enum err err;

@@ -133,6 +133,9 @@ static enum err index_access(struct builder *builder, const struct archive_entry
         add(builder, LOG_INDEX_SECRET_READ, term);
         add_both(builder, LOG_INDEX_SECRET_READ, namespace);
     }
+    if (record.type == DOC_NULL || access_record_token(&record).id.size > 0) {
+        add(builder, LOG_INDEX_TOKEN, bytes_of(NULL, 0));
+    }
     return term.size > 0 ? ERR_OK : ERR_NO_MEMORY;
 }
 
@@ -188,6 +191,7 @@ static enum err build_index(
     if (err == ERR_OK) {
         add_marker(&builder.draft, LOG_INDEX_HAS_EDITS);
         add_marker(&builder.draft, LOG_INDEX_HAS_READS);
+        add_marker(&builder.draft, LOG_INDEX_HAS_TOKENS);
         log_index_draft_add(&builder.draft, last,
             log_index_term(LOG_INDEX_SYMPTOM_VERSION, bytes_of_string(SYMPTOM_VERSION)));
         err = builder.index == last ? log_index_draft_encode(&builder.draft, &log_indexer->draft)

@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "security/user_tokens.h"
 #include "support/api_rig.h"
+#include "support/credentials.h"
 #include "unit/unit.h"
 
 static struct api_rig rig;
@@ -60,7 +61,7 @@ TEST_WITH(reading_a_secret_is_audited, begin, end)
     ask("GET", "/api/v1/namespaces/default/configmaps", "", "", 200);
     assert_int_equal(rig.access.size, 0);
     ask("GET", "/api/v1/namespaces/default/secrets/db", service_account, "", 200);
-    assert_true(is_told("\xa4verb\xa3get")); /* The impersonator is a person. */
+    assert_true(is_told("\xa4verb\xa3get"));
     ask("GET", "/api/v1/namespaces/default/secrets/db", "", "", 200);
     assert_true(is_told("\xa4verb\xa3get"));
     assert_true(is_told("\xa4name\xa2"
@@ -118,6 +119,11 @@ TEST_WITH(the_name_of_a_server_or_node_alone_does_not_evade_the_audit, begin, en
     assert_true(is_told("\xa4verb\xa4list"));
     ask("GET", secrets, "Authorization: Bearer c\r\n", "", 200);
     assert_int_equal(rig.access.size, 0);
+    ask("GET", secrets,
+        "Impersonate-User: system:node:n1\r\nImpersonate-Group: system:nodes\r\n"
+        "Impersonate-Group: system:masters\r\n",
+        "", 200);
+    assert_true(is_told("\xa4verb\xa4list"));
     front_set_user_tokens(rig.front, NULL);
 }
 
@@ -191,4 +197,25 @@ TEST_WITH(a_stopping_front_writes_its_counts, begin, end)
     api_rig_restart(&rig, NULL);
     assert_true(is_told("\xa5"
                         "count\x05"));
+}
+
+TEST_WITH(a_token_is_issued_only_after_the_log_has_its_record, begin, end)
+{
+    static const char token[] = "/api/v1/namespaces/default/serviceaccounts/bot/token";
+    AUTO(jwt_key_destroy) struct jwt_key *key = NULL;
+    AUTO(credentials_deinit) struct credentials authority = {0};
+
+    credentials_make_authority(&authority);
+    assert_int_equal(jwt_key_derive(buffer_bytes(&authority.key), &key, NULL), ERR_OK);
+    front_set_token_key(rig.front, key);
+    ask("POST", "/api/v1/namespaces/default/serviceaccounts", "",
+        "{\"metadata\":{\"name\":\"bot\"}}", 201);
+    rig.propose_refusal = ERR_NO_LEADER;
+    ask("POST", token, "", "{\"spec\":{}}", 503);
+    rig.propose_refusal = ERR_OK;
+    for (unsigned i = 0; i < 2 * AUDIT_SHARE; i++) {
+        ask("POST", token, "", "{\"spec\":{}}", 201);
+        assert_true(is_told("JTI="));
+    }
+    front_set_token_key(rig.front, NULL);
 }

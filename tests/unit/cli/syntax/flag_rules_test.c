@@ -139,6 +139,7 @@ static const struct {
     {"why cm/a -n a", ""},
     {"audit who-can get pods", "all-namespaces"},
     {"audit reads secrets", "all-namespaces"},
+    {"audit tokens", "all-namespaces"},
     {"audit images", "all-namespaces"},
     {"audit changes", "all-namespaces"},
     {"rollback cm/a --to 99", "yes"},

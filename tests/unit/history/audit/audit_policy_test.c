@@ -154,11 +154,11 @@ TEST(rules_that_ask_for_unrecorded_events_are_named)
                  "- {level: None, verbs: [watch]}\n"
                  "- {level: Request, resources: [{resources: [pods/log]}]}\n"
                  "- {level: Request, verbs: [create], omitStages: [RequestReceived],\n"
-                 "   resources: [{resources: [serviceaccounts/token]}]}\n"
+                 "   resources: [{resources: [pods/proxy]}]}\n"
                  "- {level: Metadata}\n");
 
     yaml_doc_assert_text(text, "rules[1], rules[3]: reads are not recorded");
-    yaml_doc_assert_text(text, "\nrules[2]: token requests");
+    yaml_doc_assert_text(text, "\nrules[2]: reviews and proxy requests");
     yaml_doc_assert_text(text, "rules[1], rules[3]: there are no events of the stage RequestRec");
     assert_string_equal(warnings("omitStages: [RequestReceived]\nrules:\n"
                                  "- {level: Request, verbs: [create, delete]}\n"

@@ -2,6 +2,7 @@
 #include "history/replay/entries/access_record.h"
 
 #include "base/auto.h"
+#include "base/text.h"
 #include "history/coverage/coverage_start.h"
 #include "history/query/query_question.h"
 #include "history/replay/index/log_index.h"
@@ -11,6 +12,12 @@
 
 #define READ(namespace, name)                                                                      \
     "'verb': 'get', 'resource': 'secrets', 'namespace': '" namespace "', 'name': '" name "'"
+
+#define TOKEN(name)                                                                                \
+    "'verb': 'create', 'resource': 'serviceaccounts', 'subresource': 'token', 'code': 201, "       \
+    "'namespace': 'shop', 'name': '" name "'"
+#define ISSUED "'annotations': {'authentication.kubernetes.io/issued-credential-id': 'JTI=7'}"
+#define IN_POD "'user': {'extra': {'authentication.kubernetes.io/pod-uid': ['1']}}"
 
 static struct history_rig rig;
 
@@ -91,6 +98,52 @@ TEST(a_report_is_incomplete_if_reads_were_lost_or_may_not_be_logged_yet)
     assert_true(is_complete("1"));
     write_record("{'verb': 'unknown', 'resource': 'secrets', 'count': 2, 'lost': 2}");
     assert_false(is_complete("1"));
+    history_rig_deinit(&rig);
+}
+
+TEST(the_reads_of_a_service_account_are_one_row_for_each_credential)
+{
+    static const char *const tokens[] = {"a", "b", "c", "c", "d"}; /* The first two are a pod's. */
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 24};
+    struct doc result;
+
+    history_rig_init(&rig);
+    put("namespaces", "", "shop");
+    rig.user = "system:serviceaccount:shop:app";
+    rig.method = bytes_of_string("token");
+    for (unsigned i = 0; i < sizeof tokens / sizeof tokens[0]; i++) {
+        rig.credential = bytes_of_string(tokens[i]);
+        rig.time_ms += 1000;
+        write_record(i < 2 ? "{" READ("shop", "db") ", 'count': 2, " IN_POD "}"
+                           : "{" READ("shop", "db") ", 'count': 3}");
+    }
+    result = reads_since(&arena, "");
+    assert_int_equal(tree_count(tree_at(&result, "items")), 3);
+    assert_null(tree_at(&result, "items.0.last"));
+    assert_int_equal(tree_int(tree_at(&result, "items.1"), "count"), 6);
+    assert_true(text_is(tree_text(tree_at(&result, "items.1.who"), "credential"), "c"));
+    assert_int_equal(tree_int(tree_at(&result, "items.2"), "count"), 4);
+    assert_true(text_is(tree_text(tree_at(&result, "items.2"), "last"), "1970-01-01T00:00:03Z"));
+    assert_null(tree_at(&result, "items.2.who.credential"));
+    history_rig_deinit(&rig);
+}
+
+TEST(the_log_index_loses_no_token)
+{
+    history_rig_init(&rig);
+    put("namespaces", "", "shop");
+    put("serviceaccounts", "shop", "app");
+    write_record("{" TOKEN("app") ", " ISSUED "}");
+    write_record("{" TOKEN("other") ", " ISSUED "}");
+    write_record("{" TOKEN("app") ", 'refused': 403}");
+    write_record("{" READ("shop", "app") ", " ISSUED "}");
+    history_rig_fill(&rig, LOG_INDEX_ENTRIES + 1);
+    for (unsigned missing_indexes = 2; missing_indexes-- > 0;) {
+        assert_int_equal(count_rows("serviceaccounts", "", ""), 2);
+        assert_int_equal(count_rows("serviceaccounts", "shop", "app"), 1);
+        assert_int_equal(count_reads("", ""), 1);
+        assert_int_equal(history_rig_log_index(&rig), missing_indexes);
+    }
     history_rig_deinit(&rig);
 }
 
