@@ -4,7 +4,7 @@
 from tests.coverage import queries
 from tests.coverage.oracle import LOSSES, require, same, without
 from tests.coverage.record import key_of
-from tests.coverage.servers import HOUR_S
+from tests.coverage.servers import DAY_S
 
 POLICY = [
     {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicy",
@@ -61,13 +61,13 @@ def images(oracle, parameters, start, end):
 
 
 def reads(oracle, parameters, start, end):
-    """A watch that began up to an hour before the period counts."""
+    """A watch that began up to a day before the period may count."""
     loss = oracle.loss
     if answers := ask(oracle, "reads", {"type": "secrets", **parameters}, start, end):
         got, want = ([item for item in one["items"] if item["who"]["entry"] > loss.edge_entry
                       and item["who"]["revision"] < oracle.upper(None)] for one in answers)
-        oracle.may_state("retention", loss.edge and start and start.time <= loss.edge_time + HOUR_S)
-        oracle.must_state("retention", loss.edge and start and start.time < loss.edge_time + HOUR_S)
+        oracle.may_state("retention", loss.edge and start and start.time <= loss.edge_time + DAY_S)
+        oracle.must_state("retention", loss.edge and start and start.time < loss.edge_time + DAY_S)
         oracle.may_state("erased", any(item["who"]["entry"] in loss.purged for item in got))
         oracle.must_state("erased", got != want)
         same(*([item for item in items if item["who"]["entry"] not in loss.purged]

@@ -464,6 +464,10 @@ void audit_record(struct audit *audit, const struct audit_observation *event)
     struct memo *memo = find_memo(table, event);
 
     add_count(memo != NULL ? &memo->count : &table->lost, 1);
+    /* Clients choose random timeouts, so a memo has the longest. */
+    if (memo != NULL && memo->event.timeout_s < event->timeout_s) {
+        memo->event.timeout_s = event->timeout_s;
+    }
     if (!list_is_empty(&table->due)) {
         advance(table);
     }

@@ -41,6 +41,7 @@ enum err audit_observation_encode(
         {"decision", event->refused != 0 && event->refused != 401, TEXT,
             .bytes = bytes_of_string(event->is_unauthorized ? "forbid" : "allow")},
         {"code", event->code != 0, NUMBER, .number = event->code},
+        {"timeout", event->timeout_s != 0, NUMBER, .number = event->timeout_s},
         {"lost", event->is_lost, NUMBER, .number = count},
         {"credential", event->credential.size > 0, TEXT, .bytes = event->credential},
         {"annotations", event->annotations.size > 0, PACKED, .bytes = event->annotations},

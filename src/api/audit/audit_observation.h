@@ -16,6 +16,7 @@ struct audit_observation {
     struct bytes credential; /* Under impersonation: the ID of the impersonator's; else empty. */
     unsigned refused;        /* The HTTP code of a denial; 0: it was allowed. */
     unsigned code;           /* The HTTP code if not denied; 0 for 200 and for streams. */
+    uint32_t timeout_s;      /* How long a watch of Secrets can last; else 0. */
     bool is_unauthorized;    /* Denied by authorization rather than by admission. */
     bool reads_secrets;      /* The response has Secrets, or may have. */
     bool is_lost;            /* It stands for requests of which only the number is known. */

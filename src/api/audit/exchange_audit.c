@@ -4,6 +4,7 @@
 #include "api/audit/audit.h"
 #include "api/errors/exchange_errors.h"
 #include "api/exchange_write_impl.h"
+#include "api/watch/exchange_watch_limits.h"
 #include "base/auto.h"
 #include "base/pack.h"
 #include "base/text.h"
@@ -268,6 +269,9 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
     if (!is_refused && event.annotations.size == 0 &&
         (!event.reads_secrets || is_exempt(&exchange->actor))) {
         return;
+    }
+    if (event.reads_secrets && route->verb == ROUTE_WATCH) {
+        event.timeout_s = exchange_watch_seconds_max(exchange);
     }
     if (route->place == ROUTE_OBJECTS && route->kind != NULL) {
         event.group = bytes_of_string(route->kind->group);

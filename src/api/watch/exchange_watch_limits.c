@@ -15,17 +15,33 @@ enum {
     TIMEOUT_SPREAD_S = 1800  /* and up to so much more by chance. */
 };
 
-void exchange_watch_set_deadline(struct exchange *exchange, uint64_t now_ms)
+/* 0: the client gives none. */
+static uint32_t requested_seconds(const struct exchange *exchange)
 {
     uint64_t seconds = 0;
+
+    if (!text_read_uint(url_parameter(&exchange->url, "timeoutSeconds"), &seconds)) {
+        return 0;
+    }
+    return seconds < 86400 ? (uint32_t)seconds : 86400;
+}
+
+uint32_t exchange_watch_seconds_max(const struct exchange *exchange)
+{
+    const uint32_t seconds = requested_seconds(exchange);
+
+    return seconds > 0 ? seconds : TIMEOUT_S + TIMEOUT_SPREAD_S;
+}
+
+void exchange_watch_set_deadline(struct exchange *exchange, uint64_t now_ms)
+{
+    uint64_t seconds = requested_seconds(exchange);
     uint32_t chance;
 
-    if (!text_read_uint(url_parameter(&exchange->url, "timeoutSeconds"), &seconds) ||
-        seconds == 0) {
+    if (seconds == 0) {
         env_random(exchange->shared->env, &chance, sizeof chance);
         seconds = TIMEOUT_S + chance % TIMEOUT_SPREAD_S;
     }
-    seconds = seconds < 86400 ? seconds : 86400;
     exchange->watch.deadline_ms = now_ms + 1000 * seconds;
 }
 

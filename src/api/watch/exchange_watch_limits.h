@@ -15,6 +15,9 @@ struct exchange;
 struct exchange_watch;
 struct object;
 
+/* How long the requested watch can last. */
+uint32_t exchange_watch_seconds_max(const struct exchange *exchange);
+
 void exchange_watch_set_deadline(struct exchange *exchange, uint64_t now_ms);
 
 /* When the next bookmark is due: once a minute, and close to the deadline. 0 after that. */

@@ -12,8 +12,10 @@
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
 
-/* A watch lasts at most this long, unless its client asks for more. */
-enum { WATCH_MS = 3600000 };
+enum {
+    WATCH_MS = 86400000,   /* No watch lasts longer (api/watch/exchange_watch_limits.c). */
+    WATCH_START_MS = 60000 /* Its timeout starts after its record, when it has read the state. */
+};
 
 struct search {
     struct compliance *compliance;
@@ -154,6 +156,15 @@ static bool is_wanted(const struct search *search, const struct doc *record)
            overlaps(subject->name, tree_text(record, "name"));
 }
 
+/* Records of servers before 0.11.0 have no timeout. */
+static bool is_watch_open_at(const struct doc *record, uint64_t recorded_ms, uint64_t time_ms)
+{
+    const int64_t timeout_s = tree_int(record, "timeout");
+
+    return text_is(tree_text(record, "verb"), "watch") &&
+           (timeout_s <= 0 || recorded_ms + WATCH_START_MS + 1000 * (uint64_t)timeout_s >= time_ms);
+}
+
 static enum err on_entry(void *data, const struct archive_entry *entry)
 {
     struct search *search = data;
@@ -180,7 +191,7 @@ static enum err on_entry(void *data, const struct archive_entry *entry)
     }
     /* Only a watch can deliver what comes after its record. */
     if ((entry->index <= compliance->from.index || entry->index < search->created) &&
-        !text_is(tree_text(&record, "verb"), "watch")) {
+        !is_watch_open_at(&record, header.time_ms, compliance->from.time_ms)) {
         if (record.type != DOC_NULL && header.time_ms + COVERAGE_REPEATS_MS > search->end_ms) {
             coverage_add(compliance->query->coverage, COVERAGE_SCOPE,
                 bytes_of_string("repeats of an earlier read may be missing, because they are "
@@ -256,7 +267,7 @@ static enum err find_start(struct search *search)
 
     TRY(coverage_find_period(coverage, &watches, NULL, &wider));
     if (wider.starts_earlier && coverage_list(coverage, COVERAGE_RETENTION).count == 0) {
-        coverage_add_earlier(coverage, "the watches that began in the hour before the period are ");
+        coverage_add_earlier(coverage, "the watches that began in the day before the period are ");
     }
     search->end_ms = coverage->question.now_ms;
     if (compliance->question->request.to.size > 0 && compliance->to.time_ms < search->end_ms) {
@@ -307,8 +318,8 @@ static void describe_scope(struct compliance *compliance, bool is_for_tokens)
         "reckon audit who-can",
         "* stands for any name: a list, watch or fork, or gets of too many names to record each. "
         "Selectors are not recorded",
-        "a watch is listed if it began up to an hour before the period; for longer ones, use an "
-        "earlier --since. Repeats are counted up to ten minutes later",
+        "a watch that began before the period is listed if it can have lasted into it. Repeats are "
+        "counted up to ten minutes later",
         "a server that crashed, or stopped without a quorum, has lost the reads and counts that it "
         "had not logged yet",
         "denied requests are omitted (reckon log show), and so are writes, which also return the "

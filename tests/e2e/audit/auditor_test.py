@@ -65,6 +65,8 @@ def reads_are_listed(cluster):
                           lambda: set(rows("secrets", *since)) == {*related, *unrelated})
     found = rows("secret/db", *since)
     expect(set(found) == set(related), found)
+    expect([entry["access"]["timeout"] for entry in cluster.entries("--verb", "watch")] == [1],
+           "the record of a watch has its timeout")
     has(cluster.cli("audit", "reads", "secret/db", "--since", "7d", *auditor),
         "admin as " + ROBOT, "does not record reads by nodes")
     expect(not rows("secret/db", "--to", since[1]), "the first list was too early")

@@ -248,6 +248,21 @@ TEST_WITH(reads_are_not_merged_across_credentials_or_addresses, begin, end)
     }
 }
 
+TEST_WITH(the_count_of_repeated_watches_has_their_longest_timeout, begin, end)
+{
+    static const uint32_t timeouts[] = {300, 86400, 400};
+    const struct core_actor ann = {.user = bytes_of_string("ann")};
+    struct audit_observation watch = read_of(&ann, "");
+
+    for (size_t i = 0; i < sizeof timeouts / sizeof timeouts[0]; i++) {
+        watch.timeout_s = timeouts[i];
+        audit_record(audit, &watch);
+    }
+    pass_ms(AUDIT_PAUSE_MS + 2000);
+    assert_int_equal(written(), 2);
+    assert_int_equal(tree_int(last(), "timeout"), 86400);
+}
+
 TEST_WITH(a_flood_of_denials_reduces_only_the_denials_of_its_user, begin, end)
 {
     enum { DENIALS = 20000 };

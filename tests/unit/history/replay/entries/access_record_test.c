@@ -128,6 +128,32 @@ TEST(the_reads_of_a_service_account_are_one_row_for_each_credential)
     history_rig_deinit(&rig);
 }
 
+TEST(a_watch_is_listed_as_long_as_it_can_have_lasted)
+{
+    enum { HOUR_MS = 3600000 };
+    static const struct {
+        unsigned hours, rows;
+    } periods[] = {{2, 2}, {23, 1}, {25, 0}};
+    AUTO(arena_deinit) struct arena arena = {.size_max = 1 << 24};
+    uint64_t start_ms;
+
+    history_rig_init(&rig);
+    put("namespaces", "", "shop");
+    start_ms = rig.time_ms += HOUR_MS;
+    write_record("{'verb': 'watch', 'resource': 'secrets', 'timeout': 3600}");
+    write_record("{'verb': 'watch', 'resource': 'secrets', 'timeout': 10000}");
+    write_record("{'verb': 'watch', 'resource': 'secrets'}");
+    for (size_t i = 0; i < sizeof periods / sizeof periods[0]; i++) {
+        struct doc result;
+
+        rig.time_ms = start_ms + (uint64_t)periods[i].hours * HOUR_MS;
+        history_rig_fill(&rig, rig.index_next);
+        result = reads_since(&arena, "-5m");
+        assert_int_equal(tree_count(tree_at(&result, "items")), periods[i].rows);
+    }
+    history_rig_deinit(&rig);
+}
+
 TEST(the_log_index_loses_no_token)
 {
     history_rig_init(&rig);
