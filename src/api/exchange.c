@@ -286,8 +286,12 @@ static void dispatch(struct exchange *exchange)
     const struct route *route = &exchange->route;
     const struct budget *held = core_held(exchange->shared->core);
 
-    if (!exchange_past_allow(exchange) || !exchange_mirror_allow(exchange) ||
-        !exchange_audit_allow(exchange)) {
+    if (!exchange_past_allow(exchange) || !exchange_mirror_allow(exchange)) {
+        return;
+    }
+    if (!exchange_audit_has_room(exchange)) {
+        exchange_refuse(exchange, 429, "TooManyRequests",
+            "too many reads of Secrets wait for the audit log, please try again later");
         return;
     }
     if ((route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD) &&

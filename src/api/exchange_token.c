@@ -202,6 +202,35 @@ static bool check_node(struct exchange *exchange, const struct account_token *to
 
 /* -- The answer -------------------------------------------------------------------------------- */
 
+static void on_recorded(struct exchange *exchange)
+{
+    if (exchange->write.result == ERR_OK) {
+        exchange_answer(exchange, 201, &exchange->doc);
+    } else {
+        exchange_fail_err(exchange, exchange->write.result);
+    }
+}
+
+/* The client gets the token only after the log has its record. */
+static void record_and_answer(struct exchange *exchange, const struct account_token *token)
+{
+    enum err err;
+
+    if (exchange_audit_is_exempt(&exchange->actor)) {
+        exchange_answer(exchange, 201, &exchange->doc);
+        return;
+    }
+    err = exchange_begin_command(exchange);
+    if (err == ERR_OK) {
+        err = exchange_audit_token(exchange, token);
+    }
+    if (err != ERR_OK) {
+        exchange_fail_err(exchange, err);
+        return;
+    }
+    exchange_write_access(exchange, on_recorded);
+}
+
 static void answer_token(struct exchange *exchange, const struct account_token *token)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
@@ -246,7 +275,7 @@ static void answer_token(struct exchange *exchange, const struct account_token *
         exchange_fail_err(exchange, tree.err);
         return;
     }
-    exchange_audit_issue(exchange, token);
+    record_and_answer(exchange, token);
 }
 
 /* The token that admission mounts into every pod is valid for a year, because some programs read it

@@ -3,7 +3,6 @@
 
 #include "api/audit/audit.h"
 #include "api/errors/exchange_errors.h"
-#include "api/exchange_write_impl.h"
 #include "api/watch/exchange_watch_limits.h"
 #include "base/auto.h"
 #include "base/pack.h"
@@ -120,9 +119,7 @@ static bool is_in_group(const struct core_actor *actor, const char *group)
     return false;
 }
 
-/* Whether the user is a node or a server, whose reads and tokens are not recorded. A node gets only
- * those of its pods. Impersonating one hides nothing. */
-static bool is_exempt(const struct core_actor *actor)
+bool exchange_audit_is_exempt(const struct core_actor *actor)
 {
     return ((text_begins(actor->user, "system:node:") && is_in_group(actor, "system:nodes")) ||
                (text_begins(actor->user, "server:") &&
@@ -163,17 +160,12 @@ static bool is_known(const struct core_actor *actor)
     return actor->credential.size > 0 || !text_is(actor->user, "system:anonymous");
 }
 
-bool exchange_audit_allow(struct exchange *exchange)
+bool exchange_audit_has_room(const struct exchange *exchange)
 {
     const struct audit *audit = exchange->shared->audit;
 
-    if ((exchange->route.place != ROUTE_RECORD && !is_about_secrets(&exchange->route)) ||
-        (audit != NULL && !audit_is_full(audit)) || is_exempt(&exchange->actor)) {
-        return true;
-    }
-    exchange_refuse(exchange, 429, "TooManyRequests",
-        "too many reads of Secrets wait to be written to the audit log, please try again later");
-    return false;
+    return (exchange->route.place != ROUTE_RECORD && !is_about_secrets(&exchange->route)) ||
+           (audit != NULL && !audit_is_full(audit)) || exchange_audit_is_exempt(&exchange->actor);
 }
 
 static void set_actor(const struct exchange *exchange, struct audit_observation *event)
@@ -213,7 +205,7 @@ void exchange_audit_open(
 
     /* Lists and watches were recorded when they started. */
     if (kind->builtin != KIND_SECRET || exchange->route.verb == ROUTE_LIST ||
-        exchange->route.verb == ROUTE_WATCH || is_exempt(&exchange->actor) ||
+        exchange->route.verb == ROUTE_WATCH || exchange_audit_is_exempt(&exchange->actor) ||
         object_key_decode(encoded, &key) != ERR_OK) {
         return;
     }
@@ -267,7 +259,7 @@ void exchange_audit_answer(struct exchange *exchange, unsigned code)
         event.annotations = buffer_bytes(&annotations);
     }
     if (!is_refused && event.annotations.size == 0 &&
-        (!event.reads_secrets || is_exempt(&exchange->actor))) {
+        (!event.reads_secrets || exchange_audit_is_exempt(&exchange->actor))) {
         return;
     }
     if (event.reads_secrets && route->verb == ROUTE_WATCH) {
@@ -319,7 +311,7 @@ static enum err annotate_token(
     return admission_report_pack(&report, out);
 }
 
-static enum err encode_token(struct exchange *exchange, const struct account_token *token)
+enum err exchange_audit_token(struct exchange *exchange, const struct account_token *token)
 {
     AUTO(buffer_deinit) struct buffer annotations = {.size_max = ADMISSION_ANNOTATIONS_MAX};
     struct audit_observation event = {.code = 201,
@@ -332,31 +324,5 @@ static enum err encode_token(struct exchange *exchange, const struct account_tok
     TRY(annotate_token(exchange, token, &annotations));
     event.annotations = buffer_bytes(&annotations);
     set_actor(exchange, &event);
-    TRY(exchange_begin_command(exchange));
     return audit_observation_encode(&event, 1, &exchange->command);
-}
-
-static void on_token_recorded(struct exchange *exchange)
-{
-    if (exchange->write.result == ERR_OK) {
-        exchange_answer(exchange, 201, &exchange->doc);
-    } else {
-        exchange_fail_err(exchange, exchange->write.result);
-    }
-}
-
-void exchange_audit_issue(struct exchange *exchange, const struct account_token *token)
-{
-    enum err err;
-
-    if (is_exempt(&exchange->actor)) {
-        exchange_answer(exchange, 201, &exchange->doc);
-        return;
-    }
-    err = encode_token(exchange, token);
-    if (err != ERR_OK) {
-        exchange_fail_err(exchange, err);
-        return;
-    }
-    exchange_write_access(exchange, on_token_recorded);
 }

@@ -27,9 +27,12 @@ struct bytes exchange_audit_reason(const struct exchange *exchange);
  */
 bool exchange_audit_origin(struct exchange *exchange);
 
-/* Returns false after sending 429 if the response might show a Secret, and the read could not be
- * recorded. */
-bool exchange_audit_allow(struct exchange *exchange);
+/* Whether the user is a node or a server, whose reads and tokens are not recorded. A node gets only
+ * those of its pods. Impersonating one hides nothing. */
+bool exchange_audit_is_exempt(const struct core_actor *actor);
+
+/* False if the response might show a Secret, and the read could not be recorded. */
+bool exchange_audit_has_room(const struct exchange *exchange);
 
 /*
  * Call when the request is answered with `code`, or starts streaming (0). Secret reads,
@@ -49,8 +52,9 @@ void exchange_audit_open(
 /* Record that the response may show these Secrets. An empty namespace or name stands for all. */
 void exchange_audit_secrets(struct exchange *exchange, struct bytes namespace, struct bytes name);
 
-/* Send exchange->doc, the response that has `token`, once the log has a record of the token. If the
- * log does not take that, the request fails. */
-void exchange_audit_issue(struct exchange *exchange, const struct account_token *token);
+/* Append the access record that `token` is issued to exchange->command. ERR_TOO_BIG,
+ * ERR_NO_MEMORY. */
+MUST_USE enum err exchange_audit_token(
+    struct exchange *exchange, const struct account_token *token);
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A checkpoint and its cosignature (C2SP tlog-cosignature), made with Python's cryptography. */
+/*
+ * A checkpoint and its cosignature (C2SP tlog-cosignature), made with Python's cryptography.
+ */
 #ifndef UNIT_SERVER_PROOFS_COSIGNATURE_SAMPLE_H
 #define UNIT_SERVER_PROOFS_COSIGNATURE_SAMPLE_H
 
