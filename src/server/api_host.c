@@ -737,7 +737,7 @@ void api_host_stop(struct api_host *host, void (*on_stopped)(void *data), void *
     seal_keeper_close(host->seals);
     oidc_host_close(host->oidc);
     review_host_close(host->reviews);
-    core_drain(host->core.core);
+    log_core_drain(&host->core);
     for (unsigned i = 0; i < EVALUATOR; i++) {
         front_stop(host->fronts[i].front, host->options.env, on_front_stopped, host);
     }

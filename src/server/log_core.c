@@ -14,6 +14,8 @@
 
 _Static_assert(CORE_ID_SIZE == ENTRY_ID_SIZE, "an id is an id");
 
+enum { DRAIN_TIMEOUT_MS = 3000 }; /* Enough for an election. */
+
 struct writing {
     struct proposal proposal;
     struct core_write *write;
@@ -78,6 +80,7 @@ static enum err propose_entry(void *data, struct core_write *write)
             .actor = buffer_bytes(&actor),
             .causes = buffer_bytes(&log_core->causes),
             .body = write->body,
+            .timeout_ms = log_core->is_draining ? DRAIN_TIMEOUT_MS : 0,
             .on_done = on_proposal_done};
         memcpy(writing->proposal.id.bytes, write->id, ENTRY_ID_SIZE);
         err = replica_propose(log_core->replica, &writing->proposal);
@@ -264,6 +267,12 @@ enum err log_core_init(struct log_core *log_core, struct env *env, struct replic
         (struct state_machine_listener){.on_changed = on_changed, .data = log_core};
     state_machine_listen(machine, &log_core->listener);
     return ERR_OK;
+}
+
+void log_core_drain(struct log_core *log_core)
+{
+    log_core->is_draining = true;
+    core_drain(log_core->core);
 }
 
 void log_core_deinit(struct log_core *log_core)

@@ -30,11 +30,15 @@ struct log_core {
     struct mirror_host *mirror; /* If set, the API rejects writes of objects. */
     struct buffer causes;       /* An encoded, empty struct causes for all proposals. */
     struct state_machine_listener listener;
+    bool is_draining; /* The server stops, and does not wait long for a quorum. */
 };
 
 /* Fails with ERR_NO_MEMORY. */
 MUST_USE enum err log_core_init(struct log_core *log_core, struct env *env, struct replica *replica,
     struct state_machine *machine);
+
+/* As core_drain(). Later proposals have a short timeout. */
+void log_core_drain(struct log_core *log_core);
 
 /* Accepts a zeroed or half-built struct. */
 void log_core_deinit(struct log_core *log_core);
