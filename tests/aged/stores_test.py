@@ -1,32 +1,86 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""A server starts on each golden store and backup, accepts writes, and has the recorded past.
+"""A server starts on each golden store and backup, accepts writes, and has the recorded past. So do
+the three servers of each golden cluster, which are upgraded together.
 
     stores_test.py RECKON
 """
 
+import concurrent.futures
+import contextlib
+import json
 import random
 import sys
 import tempfile
 
 from tests.aged import stores
-from tests.aged.cluster import Cluster
+from tests.aged.cluster import Cluster, eventually, fetch
 from tests.aged.steps import Run
 from tests.e2e import server_group
+from tests.e2e.server_group import expect
+from tests.support.polling import wait_for
+
+FIRST_LEVEL_WITH_CHARGES = 13
+
+
+@contextlib.contextmanager
+def new_cluster(name):
+    print(name, flush=True)
+    with tempfile.TemporaryDirectory(prefix="reckon-stores-") as folder, Cluster(
+            sys.argv[1], folder) as cluster:
+        yield cluster
+        for number in cluster.servers:
+            cluster.stop(number)
+
+
+def check_charges(client):
+    """Each Secret raised the usage in its own entry, before a controller could count it."""
+    def get(path):
+        return json.loads(eventually(fetch, client, path))
+
+    for number in range(stores.CHARGES):
+        revision = int(get(stores.CHARGED + "secrets/s%d" % number)["metadata"]["resourceVersion"])
+        quota = get("/at/%d%sresourcequotas/quota" % (revision, stores.CHARGED))
+        expect(quota["status"]["used"] == {"secrets": str(number + 1)},
+               "%d Secrets are charged: %s" % (number + 1, quota))
+
+
+def check_store(cluster, name):
+    number = cluster.new_machine()
+    record = stores.install(cluster, number, name)
+    cluster.start(number)
+    cluster.renew_credentials()
+    Run(cluster, record, random.Random(0)).check()
+    if name not in stores.BACKUPS and int(name.split("-")[1]) >= FIRST_LEVEL_WITH_CHARGES:
+        check_charges(cluster.client(number))
+
+
+def check_cluster(cluster, path):
+    def is_raised():
+        report = cluster.query(1, "version", "--cluster")[0]
+        return {server["level"] for server in report["servers"]} == {report["level"]} and {
+            server["version"] for server in report["servers"]} == {version}
+
+    numbers, record = stores.install_cluster(cluster, path)
+    version = json.loads(cluster.command(1, "version", "--json"))["version"]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(cluster.start, numbers))
+    cluster.renew_credentials()
+    wait_for("all servers have the new version, and the cluster their level", is_raised,
+             retry_on=())
+    Run(cluster, record, random.Random(0)).check()
 
 
 def main():
     server_group.enter()
     for name in stores.NAMES:
-        print(name, flush=True)
-        with tempfile.TemporaryDirectory(prefix="reckon-stores-") as folder, Cluster(
-                sys.argv[1], folder) as cluster:
-            number = cluster.new_machine()
-            record = stores.install(cluster, number, name)
-            cluster.start(number)
-            cluster.renew_credentials()
-            Run(cluster, record, random.Random(0)).check()
-            cluster.stop(number)
+        with new_cluster(name) as cluster:
+            check_store(cluster, name)
+    paths = sorted(stores.GOLDEN.glob("clusters/*"))
+    expect(paths, "there is a golden cluster")
+    for path in paths:
+        with new_cluster("the cluster " + path.name) as cluster:
+            check_cluster(cluster, path)
 
 
 if __name__ == "__main__":
