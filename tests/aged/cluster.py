@@ -171,10 +171,11 @@ class Cluster(server_group.Group):
             self.clients[number] = self.connect(number, timeout=TIMEOUT_S)
         return self.clients[number]
 
-    def add_server(self):
+    def add_server(self, program=None):
+        """By default, it runs the same binary as the newest server."""
         member, number = self.servers[-1], self.new_machine()
-        if member in self.programs:
-            self.programs[number] = self.programs[member]
+        if program or member in self.programs:
+            self.programs[number] = program or self.programs[member]
         self.start(number, "--join", eventually(self.admin, member, "member", "add").strip())
         eventually(fetch, self.client(number), "/readyz")
         wait_for("server %d votes" % number,
