@@ -37,28 +37,18 @@ foreach(name setup join production checklist volume_backup)
 endforeach()
 
 # The manual's procedures for the server's user need a real systemd.
-set(cases new)
-if(RECKON_CHECK)
-    list(APPEND cases upgrade)
-endif()
-foreach(case ${cases})
+foreach(case new upgrade)
     add_test(NAME systemd/${case} COMMAND ${Python3_EXECUTABLE} -B
         ${PROJECT_SOURCE_DIR}/tests/systemd/server_user_test.py $<TARGET_FILE:reckon> ${case})
     set_tests_properties(systemd/${case} PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
         ENVIRONMENT "${sanitizer_environment}")
 endforeach()
-if(RECKON_CHECK)
-    set_tests_properties(systemd/upgrade PROPERTIES FIXTURES_REQUIRED release-0.8.0)
-endif()
 
 if(RECKON_CHECK)
-    foreach(release previous 0.8.0)
-        add_test(NAME docs/downgrade-${release} COMMAND ${Python3_EXECUTABLE} -B
-            ${CMAKE_CURRENT_SOURCE_DIR}/downgrade_test.py $<TARGET_FILE:reckon> ${release})
-        set_tests_properties(docs/downgrade-${release} PROPERTIES LABELS docs ${waits}
-            SKIP_RETURN_CODE 77 ENVIRONMENT "${sanitizer_environment}"
-            FIXTURES_REQUIRED release-${release})
-    endforeach()
+    add_test(NAME docs/downgrade-previous COMMAND ${Python3_EXECUTABLE} -B
+        ${CMAKE_CURRENT_SOURCE_DIR}/downgrade_test.py $<TARGET_FILE:reckon>)
+    set_tests_properties(docs/downgrade-previous PROPERTIES LABELS docs ${waits} SKIP_RETURN_CODE 77
+        ENVIRONMENT "${sanitizer_environment}" FIXTURES_REQUIRED release-previous)
 endif()
 
 function(drill_test name script reckon)

@@ -1,9 +1,9 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades a cluster of an earlier release, and returns to that release with the commands of the
-manual. A pod with a local volume must keep running, and keep its data.
+"""Upgrades a cluster of the previous release, and returns to that release with the commands of
+the manual. A pod with a local volume must keep running, and keep its data.
 
-    downgrade_test.py RECKON previous|VERSION
+    downgrade_test.py RECKON
 """
 
 import pathlib
@@ -18,7 +18,7 @@ from tests.e2e.host import workload
 from tests.upgrade import releases
 
 UPGRADE = "docs/operations/upgrade.md"
-# A package is a directory with the binary and, since 0.9.0, the drop-in. All machines share them.
+# A package is a directory with the binary and the drop-in. All machines share them.
 APT = """#!/bin/sh -e
 package=$(eval echo "\\${$#}")
 prefix=$(dirname "$0")/..
@@ -27,8 +27,7 @@ if [ -e "$prefix/installed-$(hostname)" ] && [ "$package/reckon" -ef "$prefix/ol
 fi
 touch "$prefix/installed-$(hostname)"
 ln -f "$package/reckon" "$prefix/bin/reckon"
-rm -f "$prefix/share/reckon/server-user.conf"
-[ ! -e "$package/server-user.conf" ] || cp -p "$package/server-user.conf" "$prefix/share/reckon"
+cp -p "$package/server-user.conf" "$prefix/share/reckon"
 for unit in reckon-server reckon-agent; do
     ! systemctl is-active --quiet $unit || systemctl restart $unit
 done
@@ -40,8 +39,7 @@ def create_package(folder, name, binary, drop_in):
     package.mkdir()
     shutil.copy(binary, package / "reckon")
     (folder / name).hardlink_to(package / "reckon")
-    if drop_in:
-        (package / "server-user.conf").write_text(hosts.configure(drop_in, "%s/bin" % folder))
+    (package / "server-user.conf").write_text(hosts.configure(drop_in, "%s/bin" % folder))
     return package
 
 
@@ -50,12 +48,12 @@ def offer(machines, package):
         machine.run("rm -f reckon_*.deb; ln -s %s reckon_1.deb" % package)
 
 
-def install(network, old, is_confined):
+def install(network, old):
     """Two servers. The second joined with a token, and is also the node."""
     machines = first, second = [network.add() for _ in range(2)]
     offer(machines, old)
     for machine in machines:
-        machine.run("apt install -y ./reckon_*.deb" + "; reckon service confine" * is_confined)
+        machine.run("apt install -y ./reckon_*.deb; reckon service confine")
     first.run("".join(commands(recovery_test.INSTALL, "Start the first server")))
     recovery_test.add_server(first, second, 2)
     second.wait(*commands(recovery_test.INSTALL, "Get a kubeconfig"))
@@ -82,12 +80,9 @@ def upgrade(machines, new):
     machines[1].wait("kubectl create configmap newer")
 
 
-def downgrade(machines, old, has_user):
+def downgrade(machines, old):
     first, second = machines
-    unconfine, stop, package, restore, kubeconfig, rejoin = commands(
-        UPGRADE, "Return to the snapshot")
-    for machine in [] if has_user else machines:
-        machine.run(unconfine)
+    stop, package, restore, kubeconfig, rejoin = commands(UPGRADE, "Return to the snapshot")
     for machine in machines:
         machine.run(stop)
     offer(machines, old)
@@ -99,7 +94,7 @@ def downgrade(machines, old, has_user):
 
 
 def main():
-    version = next(iter(releases.COMMITS)) if sys.argv[2] == "previous" else sys.argv[2]
+    version = next(iter(releases.COMMITS))
     binary = releases.binary(version)
     if binary is None:
         sys.exit(77)
@@ -117,10 +112,10 @@ def main():
         (network.folder / "bin/apt").chmod(0o755)
         old = create_package(network.folder, "old", binary, drop_in)
         new = create_package(network.folder, "new", sys.argv[1], (hosts.TOP / name).read_text())
-        machines = _, node = install(network, old, bool(drop_in))
+        machines = _, node = install(network, old)
         upgrade(machines, new)
 
-        downgrade(machines, old, bool(drop_in))
+        downgrade(machines, old)
 
         recovery_test.expect_working(node, node)
         assert node.run("reckon version").split()[1] == version

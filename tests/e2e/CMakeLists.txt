@@ -31,35 +31,20 @@ foreach(cluster one_node two_nodes three_servers)
     e2e_test(shared_${cluster} fixtures/shared_cluster ${cluster})
 endforeach()
 
-# Add the fixture release-RELEASE, which builds an earlier release.
-function(release_fixture release)
-    add_test(NAME upgrade/build-${release} COMMAND ${Python3_EXECUTABLE}
-        ${PROJECT_SOURCE_DIR}/tests/upgrade/releases.py ${release})
-    set_tests_properties(upgrade/build-${release} PROPERTIES LABELS e2e ${computes} TIMEOUT 3600
-        COST 1000 FIXTURES_SETUP release-${release} ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1)
-endfunction()
-
-# Add e2e/NAME, the dual-stack cluster with one node of RELEASE.
-function(old_node_test name release)
-    e2e_test(${name} fixtures/shared_cluster dual_stack --old-node ${release})
-    set_tests_properties(e2e/${name} PROPERTIES FIXTURES_REQUIRED release-${release} TIMEOUT 1800)
-endfunction()
 if(RECKON_CHECK)
-    release_fixture(previous)
-    release_fixture(0.8.0)
-    old_node_test(shared_dual_stack previous)
+    add_test(NAME upgrade/build-previous COMMAND ${Python3_EXECUTABLE}
+        ${PROJECT_SOURCE_DIR}/tests/upgrade/releases.py previous)
+    set_tests_properties(upgrade/build-previous PROPERTIES LABELS e2e ${computes} TIMEOUT 3600
+        COST 1000 FIXTURES_SETUP release-previous ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1)
+    e2e_test(shared_dual_stack fixtures/shared_cluster dual_stack --old-node previous)
+    set_tests_properties(e2e/shared_dual_stack PROPERTIES TIMEOUT 1800)
     e2e_test(upgrade_rolling ../upgrade/rolling)
-    set_tests_properties(e2e/upgrade_rolling PROPERTIES FIXTURES_REQUIRED release-previous)
     e2e_test(upgrade_volumes ../upgrade/volumes)
-    set_tests_properties(e2e/upgrade_volumes PROPERTIES FIXTURES_REQUIRED release-0.8.0)
+    set_tests_properties(e2e/shared_dual_stack e2e/upgrade_rolling e2e/upgrade_volumes
+        PROPERTIES FIXTURES_REQUIRED release-previous)
 else()
     e2e_test(shared_dual_stack fixtures/shared_cluster dual_stack)
     set_property(TEST e2e/shared_dual_stack APPEND PROPERTY LABELS core)
-endif()
-if(RECKON_LONG)
-    release_fixture(0.7.0)
-    old_node_test(shared_dual_stack_0.7.0 0.7.0)
-    old_node_test(shared_dual_stack_0.8.0 0.8.0)
 endif()
 
 # Tests that take no further arguments. Each script's docstring says what it covers.
@@ -145,12 +130,7 @@ e2e_test(contention contention/contention ${length})
 set_tests_properties(e2e/contention PROPERTIES ${cluster_load})
 e2e_test(damage_backup damage/backup)
 e2e_test(redaction_recipients redaction/recipients)
-if(RECKON_CHECK)
-    e2e_test(redaction_edited_text redaction/edited_text --old-client)
-    set_tests_properties(e2e/redaction_edited_text PROPERTIES FIXTURES_REQUIRED release-0.8.0)
-else()
-    e2e_test(redaction_edited_text redaction/edited_text)
-endif()
+e2e_test(redaction_edited_text redaction/edited_text)
 e2e_test(redaction_after_purge redaction/after_purge)
 e2e_test(redaction_every_server redaction/every_server)
 if(RECKON_LONG)

@@ -18,7 +18,6 @@ import tempfile
 from tests.docs import hosts
 from tests.docs.setup_test import expect_refusal
 from tests.support.polling import TIMEOUT_S
-from tests.upgrade import releases
 
 PACKAGING = hosts.TOP / "packaging"
 DATA = "/var/lib/reckon/server"
@@ -67,8 +66,8 @@ class Machine(hosts.Host):
     def path(self, path):
         return pathlib.Path("/proc/%d/root%s" % (self.pid, path))
 
-    def unpack(self, reckon, read):
-        """Install the package's files. `read` returns the text of a file in packaging/."""
+    def unpack(self, reckon):
+        """Install the package's files."""
         shutil.copy(reckon, self.path("/usr/bin/reckon.new"))
         self.run("mv /usr/bin/reckon{.new,}; mkdir -p /usr/share/reckon")
         for name, place in (("reckon-server.service.in", "/usr/lib/systemd/system"),
@@ -77,10 +76,9 @@ class Machine(hosts.Host):
                             ("server.yaml", "/usr/share/reckon"),
                             ("agent.yaml", "/usr/share/reckon"),
                             ("debian/postinst", "/root"), ("debian/postrm", "/root")):
-            if text := read(name):
-                target = self.path(place) / os.path.basename(name).removesuffix(".in")
-                target.write_text(hosts.configure(text))
-                target.chmod(0o644)
+            target = self.path(place) / os.path.basename(name).removesuffix(".in")
+            target.write_text(hosts.configure((PACKAGING / name).read_text()))
+            target.chmod(0o644)
 
     def server_pid(self):
         return int(self.run("systemctl show -P MainPID reckon-server"))
@@ -109,16 +107,6 @@ def boot(hierarchy):
                     os.kill(machine.pid, signal.SIGKILL)
         finally:
             subprocess.run(["find", cgroup, "-depth", "-type", "d", "-delete"], check=False)
-
-
-def current(name):
-    return (PACKAGING / name).read_text()
-
-
-def previous(name):
-    return subprocess.run(
-        ["git", "-C", hosts.TOP, "show", "%s:packaging/%s" % (releases.COMMITS["0.8.0"], name)],
-        capture_output=True, text=True, check=False).stdout
 
 
 def expect_working(machine):
@@ -234,7 +222,7 @@ def confine_starts_what_systemd_was_starting(machine):
 
 
 def check_new(machine, reckon):
-    machine.unpack(reckon, current)
+    machine.unpack(reckon)
     machine.run("sh postinst configure ''; test ! -e %s; %s" % (DATA, FILES))
     machine.run("install -m 600 /etc/reckon/tokens.csv /root; mkdir /srv/shared; "
                 "touch /srv/shared/other")
@@ -263,16 +251,13 @@ def check_new(machine, reckon):
 
 
 def check_upgrade(machine, reckon):
-    old = releases.binary("0.8.0")
-    if old is None:
-        sys.exit(77)
-    machine.unpack(old, previous)
-    machine.run("sh postinst configure ''; %s%s" % (FILES, INIT + FLAGS))
+    """The server runs as root, like one that a release before 0.9.0 installed."""
+    machine.unpack(reckon)
+    machine.run("sh postinst configure 0.8.0; %s%s" % (FILES, INIT + FLAGS))
     expect_working(machine)
     before = machine.server_status()
-    machine.unpack(reckon, current)
     # The second call is that of a first package on a machine that was set up without one.
-    machine.run("sh postinst configure 0.8.0; sh postinst configure ''; "
+    machine.run("sh postinst configure 0.10.0; sh postinst configure ''; "
                 "! grep reckon /etc/passwd")
     after = machine.server_status()
     assert after["Pid"] != before["Pid"] and after["Seccomp_filters"] == before["Seccomp_filters"]
@@ -294,8 +279,6 @@ def check_upgrade(machine, reckon):
     expect_confined(machine)
     assert int(machine.server_status()["Seccomp_filters"]) > int(before["Seccomp_filters"])
     assert "service confine" not in machine.attempt("reckon doctor", is_shown=True).stdout
-    machine.run("reckon service unconfine")
-    expect_root(machine)
 
 
 def main():

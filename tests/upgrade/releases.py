@@ -18,10 +18,7 @@ import tempfile
 from tests import ROOT
 
 # The newest comes first.
-COMMITS = {"0.10.0": "18b2c1914b6b38d68db0ae29edc6dffcd0b95f62",
-           "0.9.0": "94ffe15f96025d74642937928e5a78a7b1e0f16e",
-           "0.8.0": "ad157eef4cac04a9760c11657fb6b202776d0c08",
-           "0.7.0": "0f5af4737b0e2e3371108e5d4c9566822c5990f2"}
+COMMITS = {"0.10.0": "18b2c1914b6b38d68db0ae29edc6dffcd0b95f62"}
 CACHE = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "releases")
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""An agent takes over the volumes that 0.8.0 has mounted at its old paths, and unmounts them later.
+"""An agent takes over the volumes that the previous release has mounted, and later unmounts them.
 
 Usage: volumes_test.py RECKON
 """
@@ -119,7 +119,7 @@ def check_upgrade(store):
 
 def main():
     lab.enter()
-    old = releases.binary("0.8.0")
+    old = releases.binary("previous")
     if old is None:
         sys.exit(77)
     with lab.Lab() as cluster:

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon service: switches reckon-server.service between root and its own user.
+ * reckon service: switches reckon-server.service from root to its own user.
  */
 #include <stdio.h>
 #include <unistd.h>
@@ -105,54 +105,43 @@ static enum err go_back(struct service *service, bool was_confined, struct error
         was_confined ? SERVER_USER : "root");
 }
 
-static enum err print_plan(const struct service *service, bool is_confined, struct error *error)
+static enum err print_plan(const struct service *service, struct error *error)
 {
     char drop_in[PATH_MAX], hidden[PATH_MAX] = "";
-    const struct server_files_options options = {.is_return = !is_confined,
-        .is_dry_run = true,
-        .moves_backup = true,
-        .report = stdout,
-        .hidden = hidden};
+    const struct server_files_options options = {
+        .is_dry_run = true, .moves_backup = true, .report = stdout, .hidden = hidden};
 
-    if (is_confined) {
-        server_user_find_hidden(hidden);
-        TRY(server_user_find_drop_in(drop_in, error));
-        TRY(server_user_check_drop_ins(SERVER_USER_DROP_IN_DIR, error));
-    }
-    printf("Changes that make " UNIT ".service run as the user %s:\n",
-        is_confined ? SERVER_USER : "root");
-    if (is_confined && !server_user_load()) {
+    server_user_find_hidden(hidden);
+    TRY(server_user_find_drop_in(drop_in, error));
+    TRY(server_user_check_drop_ins(SERVER_USER_DROP_IN_DIR, error));
+    printf("Changes that make " UNIT ".service run as the user " SERVER_USER ":\n");
+    if (!server_user_load()) {
         printf("  /etc/passwd, /etc/group: " SERVER_USER " is added\n");
     }
-    if (is_confined != server_user_is_enabled()) {
-        printf("  " SERVER_USER_DROP_IN ": it is %s\n", is_confined ? "added" : "removed");
+    if (!server_user_is_enabled()) {
+        printf("  " SERVER_USER_DROP_IN ": it is added\n");
     }
     return server_user_transfer(&service->server, options, NULL, error);
 }
 
-static void print_switched(const struct service *service, const char *user)
+static void print_switched(const struct service *service)
 {
     if (service->server.was_active) {
-        printf("the server was restarted, and runs as %s\n", user);
+        printf("the server was restarted, and runs as " SERVER_USER "\n");
     } else if (service->server.was_starting) {
-        printf("the server was not ready, and systemd is starting it as %s\n", user);
+        printf("the server was not ready, and systemd is starting it as " SERVER_USER "\n");
     } else {
-        printf("the server is stopped, and will run as %s\n", user);
+        printf("the server is stopped, and will run as " SERVER_USER "\n");
     }
 }
 
-static enum err switch_user(
-    const struct arguments *arguments, bool is_confined, struct error *error)
+static enum err confine(const struct arguments *arguments, struct error *error)
 {
     AUTO(service_deinit) struct service service = {0};
     const bool was_confined = server_user_is_enabled();
 
     TRY(service_init(&service, arguments, error));
-    if (!is_confined && !was_confined && !server_user_load()) {
-        printf(UNIT ".service already runs as root\n");
-        return ERR_OK;
-    }
-    if (print_plan(&service, is_confined, error) != ERR_OK) {
+    if (print_plan(&service, error) != ERR_OK) {
         error_prefix(error, "nothing was changed");
         return error->code;
     }
@@ -165,10 +154,10 @@ static enum err switch_user(
     if (service.has_systemd) {
         TRY(service_setup_stop(&service.server, error));
     }
-    if (apply(&service, is_confined, true, error) != ERR_OK) {
+    if (apply(&service, true, true, error) != ERR_OK) {
         return go_back(&service, was_confined, error);
     }
-    print_switched(&service, is_confined ? SERVER_USER : "root");
+    print_switched(&service);
     return ERR_OK;
 }
 
@@ -176,14 +165,7 @@ enum exit_code run_service_confine(const struct arguments *arguments)
 {
     struct error error = {0};
 
-    return finish("service confine", switch_user(arguments, true, &error), &error);
-}
-
-enum exit_code run_service_unconfine(const struct arguments *arguments)
-{
-    struct error error = {0};
-
-    return finish("service unconfine", switch_user(arguments, false, &error), &error);
+    return finish("service confine", confine(arguments, &error), &error);
 }
 
 /* -- Before each start ------------------------------------------------------------------------- */

@@ -3,7 +3,7 @@
 """A redaction of files that the log has as changed lines, some of them after a purge. No snapshot
 of the backup keeps the value, and restores give the versions without it unchanged.
 
-    edited_text_test.py RECKON [--old-client]
+    edited_text_test.py RECKON
 """
 
 import json
@@ -15,8 +15,6 @@ import tempfile
 from tests.e2e.backup_history_test import CONFIGMAPS, wait_until_shipped, write
 from tests.e2e.redaction.backup_test import PLACEHOLDER, expect_clean, restore, snapshot_revisions
 from tests.e2e.server_group import Group, enter, expect, wait_for
-from tests.support import selection
-from tests.upgrade import releases
 
 EARLIER, VALUE = "leaked-earlier", "leaked-password"
 # The step whose entry is purged. "short" has a string that is always logged whole.
@@ -87,15 +85,6 @@ def check_rollback(group):
     expect(past["data"]["a"] == "\n".join(files[0]), "a later edit stays whole")
 
 
-def check_old_client(group, old):
-    """0.8.0 would take an edit for a refused write. It may still purge."""
-    done = subprocess.run([old, "redact", "--value-stdin", "--yes", "--data", group.data(1)],
-                          input=VALUE, text=True, capture_output=True, check=False)
-    expect(done.returncode == 1 and "unknown version" in done.stderr, done)
-    subprocess.run([old, "log", "purge", "--revision", str(write(group, 1, "other", "")), "--yes",
-                    "--data", group.data(1)], check=True)
-
-
 def redact(group, value):
     done = subprocess.run([group.reckon, "redact", "--value-stdin", "--yes", "--data",
                            group.data(1)], input=value, text=True, capture_output=True, check=False)
@@ -103,7 +92,7 @@ def redact(group, value):
     return done.stdout
 
 
-def run(group, old):
+def run(group):
     backup = group.folder + "/backup"
     group.begin(1)
     restart(group, "--backup-to", backup, "--backup-snapshot-interval", "1s")
@@ -115,8 +104,6 @@ def run(group, old):
             restart(group, "--backup-to", backup)
     write(group, 1, "filler", "precedes the snapshot that a purge triggers")
     wait_until_shipped(group, 1)
-    if old:
-        check_old_client(group, old)
     for name, step in PURGED.items():
         if step is not None:
             group.run(1, "log", "purge", "--revision", str(revisions[step][name]), "--yes")
@@ -142,11 +129,10 @@ def run(group, old):
 
 
 def main():
-    old = releases.binary("0.8.0") if selection.has_flag("--old-client", sys.argv[2:]) else None
     enter()
     with tempfile.TemporaryDirectory(prefix="reckon-backup-") as folder, Group(
             sys.argv[1], folder) as group:
-        run(group, old)
+        run(group)
 
 
 if __name__ == "__main__":
