@@ -24,6 +24,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "base/version_skew.h"
 #include "schema/builtin.h"
 #include "state/command.h"
 #include "state/incarnation_key.h"
@@ -443,6 +444,21 @@ static void route_and_dispatch(struct exchange *exchange)
     }
 }
 
+/* An older agent could misread what it is sent, and run pods with the wrong settings. */
+static bool refuse_old_agent(struct exchange *exchange)
+{
+    struct bytes version = exchange->actor.agent, program;
+    struct error error;
+
+    if (!text_begins(version, "reckon-agent/") || !text_next(&version, '/', &program) ||
+        !version_skew_is_too_old(version)) {
+        return false;
+    }
+    (void)version_skew_fail("this agent", &error);
+    exchange_refuse(exchange, 400, "BadRequest", error.text);
+    return true;
+}
+
 static void start(struct exchange *exchange)
 {
     struct bytes target = exchange->head.target;
@@ -460,6 +476,9 @@ static void start(struct exchange *exchange)
     if (err != ERR_OK) {
         exchange_refuse(exchange, err == ERR_NO_MEMORY ? 500 : 400, "BadRequest",
             "the path or query of the request is malformed");
+        return;
+    }
+    if (refuse_old_agent(exchange)) {
         return;
     }
     if (text_begins(target, "/api")) {

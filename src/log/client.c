@@ -310,12 +310,13 @@ static void on_ready(void *data, struct link *link, const struct link_hello *hel
 static void on_closed(void *data, struct link *link, const struct error *error)
 {
     struct client *client = data;
+    const bool is_refusal = error->code == ERR_UNAUTHORIZED || error->code == ERR_FORBIDDEN ||
+                            error->code == ERR_VERSION;
 
     (void)link;
     client->error = *error;
     error_prefix(&client->error, "%s", client->addresses[client->current]);
-    client->refusals =
-        error->code == ERR_UNAUTHORIZED || error->code == ERR_FORBIDDEN ? client->refusals + 1 : 0;
+    client->refusals = is_refusal ? client->refusals + 1 : 0;
     disconnect(client);
     go_to_next(client);
 }

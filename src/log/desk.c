@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/trace.h"
+#include "base/version_skew.h"
 #include "log/desk_impl.h"
 #include "log/message.h"
 
@@ -166,6 +167,9 @@ static enum err propose(struct session *session, const struct message_propose *m
 
     if (!session->is_admin) {
         return ERR_FORBIDDEN;
+    }
+    if (link_peer_hello(session->link)->is_too_old) {
+        return ERR_VERSION;
     }
     if (!may_propose(message)) {
         return ERR_UNSUPPORTED;
@@ -377,9 +381,13 @@ static void refuse(struct session *session, uint64_t number, enum err err, struc
         .ops = &admission_ops,
         .number = number,
         .is_pending = true};
+    struct error error = {0};
 
+    if (err == ERR_VERSION) {
+        (void)version_skew_fail("this program", &error);
+    }
     list_init(&call.in_session);
-    (void)reply(&call, err, true, err_text(err), payload);
+    (void)reply(&call, err, true, err == ERR_VERSION ? error.text : err_text(err), payload);
 }
 
 static void start_call(struct session *session, const struct request *request)
@@ -428,6 +436,9 @@ static void receive_request(struct session *session, struct frame *frame)
     }
     if (err == ERR_OK && session->calls_count >= DESK_CALLS_MAX) {
         err = ERR_TOO_MANY;
+    }
+    if (link_peer_hello(session->link)->is_too_old) {
+        err = ERR_VERSION;
     }
     if (err != ERR_OK) {
         refuse(session, request.number, err, bytes_of(NULL, 0));

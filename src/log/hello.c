@@ -4,6 +4,12 @@
 #include <stdio.h>
 
 #include "base/check.h"
+#include "base/try.h"
+#include "base/version_skew.h"
+
+/* 0.9.0 and 0.10.0 send the same HELLO, with this level and without a version. */
+#define UNNAMED_VERSION "0.10.0"
+enum { UNNAMED_LEVEL = 14 };
 
 enum { HEAD_SIZE = 32, CLUSTER_ID_SIZE = 16 };
 
@@ -17,18 +23,31 @@ static bool is_address_byte(uint8_t byte)
 size_t hello_encode(uint8_t *out, const struct link_hello *hello)
 {
     size_t address_size = strnlen(hello->address, ENV_ADDRESS_MAX);
+    uint8_t *tail = out + HEAD_SIZE + address_size;
 
     CHECK(address_size < ENV_ADDRESS_MAX);
     bytes_put_u16(out, HELLO_FORMAT);
-    bytes_put_u16(out + 2, hello->has_health ? HELLO_FORMAT_CHAIN : HELLO_FORMAT);
+    bytes_put_u16(out + 2, HELLO_FORMAT_MAX);
     out[4] = (uint8_t)hello->purpose;
     out[5] = 0;
     bytes_put_u16(out + 6, (uint16_t)address_size);
     bytes_put_u64(out + 8, hello->server_id);
     memcpy(out + 16, hello->cluster_id, CLUSTER_ID_SIZE);
     memcpy(out + HEAD_SIZE, hello->address, address_size);
-    bytes_put_u16(out + HEAD_SIZE + address_size, HELLO_LEVEL);
-    return HEAD_SIZE + address_size + 2;
+    bytes_put_u16(tail, HELLO_LEVEL);
+    memcpy(tail + 2, RECKON_VERSION, sizeof RECKON_VERSION);
+    return HEAD_SIZE + address_size + 2 + sizeof RECKON_VERSION;
+}
+
+/* `tail` has the level, then the version up to a NUL, and then whatever later versions add. */
+static void read_release(struct bytes tail, struct link_hello *hello)
+{
+    const struct bytes version =
+        tail.size > 2 ? bytes_of(tail.base + 2, strnlen((const char *)tail.base + 2, tail.size - 2))
+                      : bytes_of_string(UNNAMED_VERSION);
+
+    hello->level = tail.size >= 2 ? bytes_get_u16(tail.base) : 0;
+    hello->is_too_old = hello->level < UNNAMED_LEVEL || version_skew_is_too_old(version);
 }
 
 enum err hello_decode(struct bytes payload, struct link_hello *out_hello, struct error *error)
@@ -61,11 +80,8 @@ enum err hello_decode(struct bytes payload, struct link_hello *out_hello, struct
         }
         hello.address[i] = (char)at[HEAD_SIZE + i];
     }
-    hello.level = payload.size - HEAD_SIZE - address_size >= 2
-                      ? bytes_get_u16(at + HEAD_SIZE + address_size)
-                      : 1;
-    hello.has_health = bytes_get_u16(at + 2) >= HELLO_FORMAT_HEALTH;
-    hello.has_chain = bytes_get_u16(at + 2) >= HELLO_FORMAT_CHAIN;
+    read_release(
+        bytes_of(at + HEAD_SIZE + address_size, payload.size - HEAD_SIZE - address_size), &hello);
     hello.purpose = (enum link_purpose)at[4];
     hello.server_id = bytes_get_u64(at + 8);
     memcpy(hello.cluster_id, at + 16, CLUSTER_ID_SIZE);
@@ -135,14 +151,16 @@ static enum err judge_cluster(
 static enum err judge_member(const struct link_hello *own, const struct link_hello *hello,
     const struct pki_identity *peer, struct error *error)
 {
-    enum err err;
+    char name[32];
 
     if (hello->server_id == 0) {
         return error_set(
             error, ERR_UNAUTHORIZED, "the peer connects as a server but has no server ID");
     }
-    err = judge_cluster(own, hello, error);
-    return err != ERR_OK ? err : judge_certificate(hello, peer, error);
+    TRY(judge_cluster(own, hello, error));
+    TRY(judge_certificate(hello, peer, error));
+    (void)snprintf(name, sizeof name, "server %llu", (unsigned long long)hello->server_id);
+    return hello->is_too_old ? version_skew_fail(name, error) : ERR_OK;
 }
 
 enum err hello_judge_caller(const struct link_hello *own, const struct link_hello *hello,

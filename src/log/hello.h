@@ -12,10 +12,11 @@
 
 #include "log/link.h"
 
-#define HELLO_FORMAT 1 /* Of frames and their payloads. */
-#define HELLO_FORMAT_HEALTH 2
-#define HELLO_FORMAT_CHAIN 3
-#define HELLO_SIZE_MAX (32 + ENV_ADDRESS_MAX + 2)
+/* Of frames and their payloads. 0.10.0 accepts only a range that includes the first, and sends
+ * HEALTH and CHAIN only to a server that names the second. */
+#define HELLO_FORMAT 1
+#define HELLO_FORMAT_MAX 3
+#define HELLO_SIZE_MAX (32 + ENV_ADDRESS_MAX + 2 + sizeof RECKON_VERSION)
 
 /* Up to which level this program reads what is in the log: LEVEL_NEWEST of the state, which the log
  * does not see. */
@@ -30,7 +31,8 @@ MUST_USE enum err hello_decode(
 
 /* Judge the hello of who connected to us, `own`; `peer` is what TLS proved, NULL without TLS.
  * ERR_UNAUTHORIZED: another cluster, or not what the certificate says; ERR_FORBIDDEN: the purpose
- * is not for this role. */
+ * is not for this role; ERR_VERSION: a member is too old. Other callers that are too old pass, so
+ * that the reply to their request can say so. */
 MUST_USE enum err hello_judge_caller(const struct link_hello *own, const struct link_hello *hello,
     const struct pki_identity *peer, struct error *error);
 

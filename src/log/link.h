@@ -55,8 +55,7 @@ struct link_hello {
     uint64_t server_id;            /* 0 from clients and joining servers. */
     char address[ENV_ADDRESS_MAX]; /* Where the sender listens; "" where it does not. */
     unsigned level;                /* Up to which the other end reads; of our own: HELLO_LEVEL. */
-    bool has_health;               /* It takes LINK_HEALTH and FRAME_HEALTH: frame format 2. */
-    bool has_chain;                /* In a received hello: it also takes FRAME_CHAIN. */
+    bool is_too_old;               /* In a received hello: its release is before OLDEST_PEER. */
 };
 
 struct link_callbacks {

@@ -46,7 +46,6 @@ struct peer {
     struct env_timer *timer; /* The next attempt, or the next look whether it is silent. */
     bool is_timing;
     bool has_moved;   /* We dial the address in its hello, not the configured one. */
-    bool has_health;  /* As its last hello said. */
     bool is_pinged;   /* A reply is awaited. */
     uint64_t session; /* As peers_chain_session(). */
     uint64_t sent_ms; /* When the last message was sent. */
@@ -327,7 +326,6 @@ static void connect_way(struct peer *peer, enum way way)
     options.hello.purpose = way == TO          ? LINK_MESSAGES
                             : way == TO_IMAGES ? LINK_IMAGES
                                                : LINK_HEALTH;
-    options.hello.has_health = peers->callbacks.on_health != NULL;
     channel->was_ready = false;
     if (way == TO) {
         peer->attempt_ms = env_now_ms(peers->env);
@@ -602,15 +600,14 @@ void peers_adopt(struct peers *peers, struct link *link)
     }
     channel = &peer->channels[way];
     /* The old connection may have been closed first. */
-    was_replaced = channel->link != NULL || (channel->was_ready && hello->has_health);
+    was_replaced = channel->link != NULL || channel->was_ready;
     link_destroy(&channel->link, false);
     channel->link = link;
     channel->was_ready = true;
     channel->ready_ms = env_now_ms(peers->env);
     link_set_callbacks(link, &link_callbacks, channel);
-    peer->has_health = hello->has_health;
     if (way == FROM) {
-        peer->session = hello->has_chain ? ++peers->sessions : 0;
+        peer->session = ++peers->sessions;
     }
     peer->told = TOLD_NOTHING;
     reach(peer, was_replaced && way == FROM);
@@ -711,7 +708,7 @@ bool peers_send_health(
         [PEERS_PING] = TO_HEALTH, [PEERS_PONG] = FROM_HEALTH, [PEERS_KEEPALIVE] = TO};
     struct peer *peer = find(peers, id);
 
-    if (peer == NULL || !peer->has_health || (kind == PEERS_PING && !prepare_ping(peer))) {
+    if (peer == NULL || (kind == PEERS_PING && !prepare_ping(peer))) {
         return false;
     }
     if (kind == PEERS_PONG && is_up(peer, TO) &&
@@ -734,13 +731,6 @@ void peers_reconnect_silent(struct peers *peers, uint64_t id, uint64_t silence_m
         env_now_ms(peers->env) - peer->channels[TO_HEALTH].ready_ms >= silence_ms) {
         reach(peer, true);
     }
-}
-
-bool peers_has_health(const struct peers *peers, uint64_t id)
-{
-    const struct peer *peer = find(peers, id);
-
-    return peer != NULL && peer->has_health;
 }
 
 uint64_t peers_chain_session(const struct peers *peers, uint64_t id)

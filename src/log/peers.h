@@ -128,8 +128,7 @@ bool peers_send_image(struct peers *peers, uint64_t id, enum frame_type type,
 /* Stop or resume delivering frames from the current images connection of `id`. */
 void peers_pause_images(struct peers *peers, uint64_t id, bool is_paused);
 
-/* Send a HEALTH frame. False if the server takes none, the connection is being opened, or the last
- * ping is unanswered. */
+/* Send a HEALTH frame. False if the connection is being opened, or the last ping is unanswered. */
 bool peers_send_health(
     struct peers *peers, uint64_t id, enum peers_health kind, struct bytes payload);
 
@@ -137,11 +136,7 @@ bool peers_send_health(
  * one that was silent for `silence_ms` is dead. Both servers replace theirs. */
 void peers_reconnect_silent(struct peers *peers, uint64_t id, uint64_t silence_ms);
 
-/* Whether server `id` takes HEALTH frames: from version 0.7.0 on. */
-bool peers_has_health(const struct peers *peers, uint64_t id);
-
-/* A number that changes with each connection for messages from server `id`; 0 without one, or if
- * the server takes no CHAIN frames. */
+/* A number that changes with each connection for messages from server `id`; 0 without one. */
 uint64_t peers_chain_session(const struct peers *peers, uint64_t id);
 
 /* The time since a byte arrived on its connection for messages; UINT64_MAX without one. */

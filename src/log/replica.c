@@ -476,7 +476,7 @@ static void fill_members(const struct replica *replica, struct replica_status *s
         snprintf(member->address, sizeof member->address, "%s", members->items[i].address);
         if (member->id == replica->options.id) {
             member->health = replica->health;
-        } else if (remote != NULL && member->is_connected && !remote->health.is_older) {
+        } else if (remote != NULL && member->is_connected) {
             member->health = remote->health.report.health;
         }
         if (replica->role == REPLICA_LEADER) {

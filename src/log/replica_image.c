@@ -263,11 +263,10 @@ static bool send_step(struct remote *remote, enum frame_type type)
     return true;
 }
 
-/* Versions before 0.7.0 drop a chunk that arrives while they store the previous one. */
 static bool is_window_full(const struct remote *remote)
 {
     const struct image_send *send = &remote->image;
-    uint64_t rtt_ms = remote->health.is_older ? 0 : health_peer_rtt_ms(&remote->health);
+    uint64_t rtt_ms = health_peer_rtt_ms(&remote->health);
     uint64_t in_flight = send->sent - send->offset;
 
     return in_flight > 0 && (send->sent >= send->image.size || in_flight >= WINDOW_MAX ||

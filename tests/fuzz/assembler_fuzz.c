@@ -38,15 +38,14 @@ static void read_hello(const struct frame *frame)
         size_t size = hello_encode(again, &hello);
 
         CHECK(hello_decode(bytes_of(again, size), &decoded, &error) == ERR_OK);
-        /* The level, behind the rest, is always our own. */
-        CHECK(decoded.level == HELLO_LEVEL);
+        /* The level and the version, behind the rest, are always our own. */
+        CHECK(decoded.level == HELLO_LEVEL && !decoded.is_too_old);
         decoded.level = hello.level;
-        /* We announce frame format 1 or our newest, but never format 2. */
-        CHECK(decoded.has_chain == hello.has_health);
-        decoded.has_chain = hello.has_chain;
+        decoded.is_too_old = hello.is_too_old;
         CHECK(memcmp(&hello, &decoded, sizeof hello) == 0);
+        size -= 6 + sizeof RECKON_VERSION;
         CHECK(bytes_are_equal(
-            bytes_of(again + 4, size - 6), bytes_of(frame_payload(frame).base + 4, size - 6)));
+            bytes_of(again + 4, size), bytes_of(frame_payload(frame).base + 4, size)));
     }
 }
 

@@ -10,6 +10,7 @@
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "base/version_skew.h"
 #include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
 #include "cli/doctor/autoscaler_check.h"
@@ -267,30 +268,41 @@ static void check_certificates(struct console *console, struct report *report)
 
 /* -- Checks of API objects --------------------------------------------------------------------- */
 
-static enum err on_cluster_level(void *data, const struct state_record *record, struct error *error)
+/* A server of 0.9.0 is not refused, because its HELLO is that of 0.10.0. */
+static enum err on_level_read(void *data, const struct state_record *record, struct error *error)
 {
     struct doctor_finding *finding = data;
     struct level_record level;
 
     (void)error;
-    if (level_decode(record->body, &level) == ERR_OK && level.level < LEVEL_NEWEST) {
-        finding->state = DOCTOR_WARNING;
+    if (level_decode(record->body, &level) != ERR_OK) {
+        return ERR_OK;
+    }
+    if (!level_is_cluster(record->key) && version_skew_is_too_old(level.version)) {
+        snprintf(finding->text, sizeof finding->text,
+            "a server runs %.*s, but the oldest supported version is " OLDEST_PEER,
+            TEXT_OF(level.version));
+    } else if (level.level < LEVEL_NEWEST) {
         snprintf(finding->text, sizeof finding->text,
             "the cluster is at level %u of %d: some servers run an older version", level.level,
             LEVEL_NEWEST);
-        snprintf(finding->next, sizeof finding->next, "reckon version --cluster");
+    } else {
+        return ERR_OK;
     }
+    finding->state = DOCTOR_WARNING;
+    snprintf(finding->next, sizeof finding->next, "reckon version --cluster");
     return ERR_OK;
 }
 
 static enum err check_level(struct console *console, struct report *report, struct error *error)
 {
-    struct state_query query = {.kind = STATE_QUERY_GET,
-        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER)};
+    struct state_query query = {.kind = STATE_QUERY_LIST,
+        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", ""),
+        .limit = STATE_QUERY_LIST_MAX};
     struct doctor_finding finding = {
         .name = "level", .text = "all servers support the newest cluster level"};
 
-    TRY(console_query_read(console, &query, on_cluster_level, &finding, error));
+    TRY(console_query_read(console, &query, on_level_read, &finding, error));
     print_finding(report, &finding);
     return ERR_OK;
 }

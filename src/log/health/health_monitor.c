@@ -175,17 +175,6 @@ static void measure_disk(
     monitor->delays_ms[HEALTH_DISK] = MAX(peak_ms, monitor->flush_ms);
 }
 
-/* Older versions report nothing, but they commit entries without us. */
-static bool has_faster_disk(const struct health_monitor *monitor, const struct health_input *input)
-{
-    for (uint32_t i = 0; i < input->voters_count; i++) {
-        if (input->voters[i]->is_older && input->is_overtaken) {
-            return monitor->delays_ms[HEALTH_DISK] > HEALTH_NORMAL_MS;
-        }
-    }
-    return is_outlier(monitor, input, HEALTH_DISK, 1);
-}
-
 static bool has_unhealthy_peer(const struct health_input *input)
 {
     for (uint32_t i = 0; i < input->voters_count; i++) {
@@ -202,7 +191,7 @@ static void judge_disk(
 {
     struct health_bucket *bucket = &monitor->buckets[HEALTH_DISK];
     bool was_unhealthy = bucket->is_unhealthy;
-    bool is_slower = has_faster_disk(monitor, input);
+    bool is_slower = is_outlier(monitor, input, HEALTH_DISK, 1);
     /* The others' reports of the same entries take a round trip or two. */
     bool is_slowest = monitor->flush_ms > HEALTH_NORMAL_MS + 2 * quorum_ms(input, RTT) &&
                       is_outlier(monitor, input, HEALTH_DISK, majority(input));

@@ -21,7 +21,6 @@
 
 /* What is known of another server. */
 struct health_peer {
-    bool is_older; /* It is connected, and runs a version that sends no reports. */
     bool has_report;
     struct message_health report;
     uint64_t report_ms;

@@ -105,8 +105,6 @@ static void keep_in_touch(struct replica *replica, struct remote *remote, uint64
     if (replica->leader_id == 0 && remote->health.report.leader_id == remote->id) {
         remote->health.has_report = false; /* The election cannot count on the lost leader. */
     }
-    remote->health.is_older =
-        peers_is_up(replica->peers, remote->id) && !peers_has_health(replica->peers, remote->id);
 }
 
 /* -- Handover ---------------------------------------------------------------------------------- */

@@ -12,9 +12,12 @@
 
 #include "base/auto.h"
 #include "base/pack.h"
+#include "base/version_skew.h"
+#include "log/hello.h"
 #include "log/log_cursor.h"
 #include "log/message.h"
 #include "support/server_rig.h"
+#include "support/unit/wrap.h"
 
 static struct server_rig rig;
 
@@ -229,6 +232,39 @@ static void no_client_says_where_its_operations_come_from(void **cmocka_state)
     assert_int_equal(answer.result, ERR_UNSUPPORTED);
 }
 
+static bool has_old_clients;
+
+/* 0.8.0 ends its HELLO with the level 12. */
+WRAP(size_t, hello_encode, uint8_t *out, const struct link_hello *hello)
+{
+    size_t size = __real_hello_encode(out, hello);
+
+    if (has_old_clients && hello->server_id == 0) {
+        size -= sizeof RECKON_VERSION;
+        bytes_put_u16(out + size - 2, 12);
+    }
+    return size;
+}
+
+static void an_old_client_is_told_how_to_upgrade_and_changes_nothing(void **cmocka_state)
+{
+    AUTO(client_destroy) struct client *client = server_rig_client(&rig, 0);
+    AUTO(rig_answer_deinit) struct rig_answer status;
+    AUTO(rig_answer_deinit) struct rig_answer put;
+
+    (void)cmocka_state;
+    has_old_clients = true;
+    server_rig_ask_bare(client, VERB_STATUS, &status);
+    server_rig_await(&rig, &status);
+    server_rig_put(&rig, client, "a", &put);
+    server_rig_await(&rig, &put);
+    has_old_clients = false;
+    assert_int_equal(status.result, ERR_VERSION);
+    assert_non_null(strstr(status.text, "through " OLDEST_PEER));
+    assert_int_equal(put.result, ERR_VERSION);
+    assert_false(put.is_committed);
+}
+
 static void too_many_requests_of_one_client_are_refused(void **cmocka_state)
 {
     AUTO(client_destroy) struct client *client = server_rig_client(&rig, 0);
@@ -354,6 +390,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_members_get_chapters, setup_one, teardown),
         cmocka_unit_test_setup_teardown(
             no_client_says_where_its_operations_come_from, setup_one, teardown),
+        cmocka_unit_test_setup_teardown(
+            an_old_client_is_told_how_to_upgrade_and_changes_nothing, setup_one, teardown),
         cmocka_unit_test_setup_teardown(who_follows_sees_each_new_entry_once, setup_one, teardown),
         cmocka_unit_test_setup_teardown(figures_are_given_as_text, setup_one, teardown),
         cmocka_unit_test_setup_teardown(

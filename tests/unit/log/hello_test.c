@@ -13,6 +13,7 @@ static const struct link_hello server_hello = {.purpose = LINK_MESSAGES,
     .cluster_id = {0xab, 0xcd, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 0xff},
     .server_id = 0x0102030405060708,
     .address = "[fd00::1]:7443"};
+enum { HEAD_AND_ADDRESS = 32 + 14 };
 static const char cluster_hex[] = "abcd030405060708090a0b0c0d0e0fff";
 
 static struct pki_identity identity_of(enum pki_role role, uint64_t id)
@@ -31,16 +32,14 @@ static void a_hello_comes_back_as_it_went(void **cmocka_state)
     size_t size = hello_encode(payload, &server_hello);
 
     (void)cmocka_state;
-    assert_int_equal(size, 32 + 14 + 2);
+    assert_int_equal(size, 32 + 14 + 2 + sizeof RECKON_VERSION);
     assert_int_equal(hello_decode(bytes_of(payload, size), &out, &error), ERR_OK);
     assert_int_equal(out.purpose, LINK_MESSAGES);
     assert_true(out.server_id == server_hello.server_id);
     assert_memory_equal(out.cluster_id, server_hello.cluster_id, 16);
     assert_string_equal(out.address, server_hello.address);
     assert_int_equal(out.level, HELLO_LEVEL);
-    /* The first version did not say it. */
-    assert_int_equal(hello_decode(bytes_of(payload, size - 2), &out, &error), ERR_OK);
-    assert_int_equal(out.level, 1);
+    assert_false(out.is_too_old);
 }
 
 static void the_longest_address_fits(void **cmocka_state)
@@ -97,9 +96,10 @@ static void a_hello_cut_anywhere_is_malformed(void **cmocka_state)
     uint8_t payload[HELLO_SIZE_MAX];
     struct link_hello out = {.server_id = 77};
     struct error error;
-    size_t size = hello_encode(payload, &server_hello) - 2; /* The first version ended there. */
+    size_t size = HEAD_AND_ADDRESS; /* The first version ended there. */
 
     (void)cmocka_state;
+    hello_encode(payload, &server_hello);
     for (size_t cut = 0; cut < size; cut++) {
         uint8_t *copy = malloc(cut > 0 ? cut : 1);
 
@@ -127,6 +127,43 @@ static void wrong_bytes_are_malformed(void **cmocka_state)
 
         payload[cases[i].at] = cases[i].byte;
         assert_int_equal(hello_decode(bytes_of(payload, size), &out, &error), ERR_MALFORMED);
+    }
+}
+
+/* The bytes after the address, as each release sends them. */
+static void a_server_before_the_previous_release_is_refused(void **cmocka_state)
+{
+#define TAIL(text)                                                                                 \
+    {                                                                                              \
+        (const uint8_t *)(text), sizeof(text) - 1                                                  \
+    }
+    static const struct {
+        struct bytes tail;
+        enum err wanted;
+    } cases[] = {
+        {TAIL(""), ERR_VERSION},      /* 0.1.0 */
+        {TAIL("\14\0"), ERR_VERSION}, /* 0.8.0 */
+        {TAIL("\16\0"), ERR_OK},      /* 0.10.0 */
+        {TAIL("\16\0000.9.0\0"), ERR_VERSION},
+        {TAIL("\17\0001.0.0\0later"), ERR_OK},
+    };
+    struct link_hello own = server_hello;
+
+    (void)cmocka_state;
+    own.server_id = 1;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        uint8_t payload[HELLO_SIZE_MAX];
+        struct link_hello hello;
+        struct error error = {0};
+
+        hello_encode(payload, &server_hello);
+        memcpy(payload + HEAD_AND_ADDRESS, cases[i].tail.base, cases[i].tail.size);
+        assert_int_equal(
+            hello_decode(bytes_of(payload, HEAD_AND_ADDRESS + cases[i].tail.size), &hello, &error),
+            ERR_OK);
+        assert_int_equal(hello_judge_caller(&own, &hello, NULL, &error), cases[i].wanted);
+        assert_int_equal(hello_judge_server(&own, &hello, NULL, &error), cases[i].wanted);
+        assert_true(cases[i].wanted == ERR_OK || strstr(error.text, "through 0.10.0") != NULL);
     }
 }
 
@@ -254,6 +291,7 @@ int main(void)
         cmocka_unit_test(formats_without_one_in_common_are_refused),
         cmocka_unit_test(a_hello_cut_anywhere_is_malformed),
         cmocka_unit_test(wrong_bytes_are_malformed),
+        cmocka_unit_test(a_server_before_the_previous_release_is_refused),
         cmocka_unit_test(members_are_servers_of_the_cluster),
         cmocka_unit_test(clients_are_administrators_of_the_cluster),
         cmocka_unit_test(anybody_may_ask_to_join),

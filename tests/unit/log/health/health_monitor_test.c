@@ -44,17 +44,6 @@ TEST_WITH(a_hung_disk_first_gives_up_leadership_and_later_its_clients, setup, NU
     assert_true(health_monitor_wants_probe(&monitor));
 }
 
-TEST_WITH(beside_older_versions_only_their_commits_prove_a_slow_disk, setup, NULL)
-{
-    peers[0] = peers[1] = (struct health_peer){.is_older = true};
-    input.is_flushing = true;
-    run_ms(5000, 10);
-    assert_null(health_monitor_degradation(&monitor));
-    input.is_overtaken = true;
-    run_ms(500, 10);
-    assert_non_null(health_monitor_degradation(&monitor));
-}
-
 TEST_WITH(one_long_pause_is_neither_stalling_nor_a_slow_disk, setup, NULL)
 {
     input.is_flushing = true;

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/version_skew.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/text.h"
+
+enum { VERSION_MAX = 64 };
+
+bool version_skew_is_too_old(struct bytes version)
+{
+    char text[VERSION_MAX];
+
+    (void)snprintf(text, sizeof text, "%.*s", TEXT_OF(version));
+    return strverscmp(text, OLDEST_PEER) < 0;
+}
+
+enum err version_skew_fail(const char *program, struct error *error)
+{
+    return error_set(error, ERR_VERSION,
+        "%s is too old: reckon " RECKON_VERSION " works only with " OLDEST_PEER
+        " or newer. Upgrade through " OLDEST_PEER ", or upgrade all machines together",
+        program);
+}
