@@ -7,6 +7,7 @@
 #include "base/auto.h"
 #include "base/timestamp.h"
 #include "base/trace.h"
+#include "base/version_skew.h"
 #include "cli/access/admin_login.h"
 #include "cli/output/shown_print.h"
 #include "server/authority.h"
@@ -414,9 +415,12 @@ enum err console_ask(struct console *console, enum verb verb, struct bytes argum
 
 static enum err on_status(void *data, struct bytes payload, struct error *error)
 {
-    return status_pack_decode(payload, data) == ERR_OK
-               ? ERR_OK
-               : error_set(error, ERR_MALFORMED, "cannot decode the server's response");
+    const enum err err = status_pack_decode(payload, data);
+
+    if (err == ERR_VERSION) {
+        return version_skew_fail("the server", error);
+    }
+    return err == ERR_OK ? ERR_OK : error_set(error, err, "cannot decode the server's response");
 }
 
 enum err console_status(

@@ -100,7 +100,7 @@ struct replica_status {
     uint64_t elections; /* Started here. */
     bool is_disk_full;
     enum member_health health;
-    uint32_t election_ms; /* The current election timeout; 0 from versions before 0.7.0. */
+    uint32_t election_ms; /* The current election timeout. */
     struct machine_usage state;
     struct replica_repair_status repair;
 };

@@ -3,23 +3,12 @@
 
 #include "base/pack.h"
 
-/* Version 0.1.0 sends FIELDS_FIRST values, 0.2.0 FIELDS_WITNESS, 0.3.0 FIELDS_QUOTA, 0.5.0
- * FIELDS_AUDIT, 0.6.0 FIELDS_REPAIR, 0.7.0 FIELDS_HEALTH. */
 enum {
     FIELDS = 48,
-    FIELDS_GAPS = 47,
-    FIELDS_RESERVE = 42,
-    FIELDS_HISTORY = 41,
-    FIELDS_CONTROLLERS = 36,
-    FIELDS_HEALTH = 33,
-    FIELDS_REPAIR = 30,
-    FIELDS_AUDIT = 29,
-    REPAIR_FIELDS = 5,
-    FIELDS_QUOTA = 27,
-    AUDIT_FIELDS = 5,
-    FIELDS_WITNESS = 25,
-    FIELDS_FIRST = 23,
+    FIELDS_MIN = 47, /* What the previous release sends. */
     FIELDS_MAX = 256,
+    REPAIR_FIELDS = 5,
+    AUDIT_FIELDS = 5,
     MEMBER_FIELDS = 5,
     BACKUP_FIELDS = 4
 };
@@ -226,7 +215,6 @@ static void read_repair(struct pack_reader *reader, struct status_record *record
     if (count < REPAIR_FIELDS) {
         pack_reader_fail(reader, ERR_MALFORMED);
     }
-    record->has_repair = true;
     record->replica.repair.is_recovering = pack_read_bool(reader);
     record->replica.repair.is_damaged = pack_read_bool(reader);
     record->replica.repair.lacks_history = pack_read_bool(reader);
@@ -259,68 +247,22 @@ static void read_controllers(struct pack_reader *reader, struct status_controlle
     }
 }
 
-/* Read the values that versions after the first have added. Returns how many are read in all. */
-static uint32_t read_additions(
-    struct pack_reader *reader, uint32_t count, struct status_record *record)
+static void read_history(struct pack_reader *reader, struct status_history *history)
 {
-    uint32_t known = FIELDS_FIRST;
+    history->oldest_revision = read_number(reader);
+    history->oldest_ms = read_number(reader);
+    history->retention_ms = read_number(reader);
+    history->retention_bytes = read_number(reader);
+    history->is_cut_by_size = pack_read_bool(reader);
+}
 
-    if (count >= FIELDS_WITNESS) {
-        known = FIELDS_WITNESS;
-        record->witness.state =
-            (enum status_witness_state)pack_read_uint(reader, STATUS_WITNESS_CONTRADICTS);
-        record->witness.index = read_number(reader);
-    }
-    if (count >= FIELDS_QUOTA) {
-        known = FIELDS_QUOTA;
-        record->replica.state.size = read_number(reader);
-        record->replica.state.quota = read_number(reader);
-    }
-    if (count > FIELDS_QUOTA) {
-        known++;
-        read_backup(reader, &record->backup);
-    }
-    if (count >= FIELDS_AUDIT) {
-        known = FIELDS_AUDIT;
-        read_audit(reader, &record->audit);
-    }
-    if (count >= FIELDS_REPAIR) {
-        known = FIELDS_REPAIR;
-        read_repair(reader, record);
-    }
-    if (count >= FIELDS_HEALTH) {
-        known = FIELDS_HEALTH;
-        read_health(reader, &record->replica);
-    }
-    if (count >= FIELDS_CONTROLLERS) {
-        known = FIELDS_CONTROLLERS;
-        read_controllers(reader, &record->controllers);
-    }
-    if (count >= FIELDS_HISTORY) {
-        known = FIELDS_HISTORY;
-        record->history.oldest_revision = read_number(reader);
-        record->history.oldest_ms = read_number(reader);
-        record->history.retention_ms = read_number(reader);
-        record->history.retention_bytes = read_number(reader);
-        record->history.is_cut_by_size = pack_read_bool(reader);
-    }
-    if (count >= FIELDS_RESERVE) {
-        known = FIELDS_RESERVE;
-        record->has_reserve = pack_read_bool(reader);
-    }
-    if (count >= FIELDS_GAPS) {
-        known = FIELDS_GAPS;
-        record->backup.gaps.count = read_number(reader);
-        record->backup.gaps.first_revision = read_number(reader);
-        record->backup.gaps.last_revision = read_number(reader);
-        record->backup.gaps.from_ms = read_number(reader);
-        record->backup.gaps.to_ms = read_number(reader);
-    }
-    if (count >= FIELDS) {
-        known = FIELDS;
-        record->history.has_unreadable_states = pack_read_bool(reader);
-    }
-    return known;
+static void read_gaps(struct pack_reader *reader, struct status_backup_gaps *gaps)
+{
+    gaps->count = read_number(reader);
+    gaps->first_revision = read_number(reader);
+    gaps->last_revision = read_number(reader);
+    gaps->from_ms = read_number(reader);
+    gaps->to_ms = read_number(reader);
 }
 
 enum err status_pack_decode(struct bytes packed, struct status_record *out_record)
@@ -332,6 +274,9 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
 
     pack_reader_init(&reader, packed);
     count = pack_read_array(&reader, FIELDS_MAX);
+    if (count < FIELDS_MIN) {
+        return pack_reader_result(&reader) == ERR_OK ? ERR_VERSION : ERR_MALFORMED;
+    }
     status->id = read_number(&reader);
     status->role = (enum replica_role)pack_read_uint(&reader, REPLICA_LEADER);
     status->term = read_number(&reader);
@@ -355,10 +300,24 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
     record.journal_size = read_number(&reader);
     record.journal_used = read_number(&reader);
     record.is_full = pack_read_bool(&reader);
-    for (uint32_t i = read_additions(&reader, count, &record); i < count; i++) {
+    record.witness.state =
+        (enum status_witness_state)pack_read_uint(&reader, STATUS_WITNESS_CONTRADICTS);
+    record.witness.index = read_number(&reader);
+    status->state.size = read_number(&reader);
+    status->state.quota = read_number(&reader);
+    read_backup(&reader, &record.backup);
+    read_audit(&reader, &record.audit);
+    read_repair(&reader, &record);
+    read_health(&reader, status);
+    read_controllers(&reader, &record.controllers);
+    read_history(&reader, &record.history);
+    record.has_reserve = pack_read_bool(&reader);
+    read_gaps(&reader, &record.backup.gaps);
+    record.history.has_unreadable_states = count >= FIELDS && pack_read_bool(&reader);
+    for (uint32_t i = FIELDS; i < count; i++) {
         pack_read_skip(&reader);
     }
-    if (count < FIELDS_FIRST || pack_reader_end(&reader) != ERR_OK) {
+    if (pack_reader_end(&reader) != ERR_OK) {
         return ERR_MALFORMED;
     }
     *out_record = record;

@@ -60,7 +60,7 @@ struct status_audit {
 };
 
 struct status_controllers {
-    bool is_known;                    /* The server has controllers, and is 0.9.0 or newer. */
+    bool is_known;                    /* The server has controllers. */
     uint32_t stalled;                 /* Keys whose reconciles have failed for a minute. */
     char example[STATUS_FAILURE_MAX]; /* One of them, with its error. */
 };
@@ -78,13 +78,12 @@ struct status_record {
     uint64_t archived_index;
     uint64_t index_first;    /* Oldest entry that can be read. */
     uint64_t snapshot_first; /* The oldest historical snapshot from there on, or 0. */
-    bool has_repair;         /* That and `replica.repair` are known: since version 0.6.0. */
     uint64_t archive_size;
     uint64_t archive_used;
     uint64_t journal_size;
     uint64_t journal_used;
     bool is_full;     /* The disk is full. */
-    bool has_reserve; /* There is room for deletions, even then. False before version 0.10.0. */
+    bool has_reserve; /* There is room for deletions, even then. */
     struct status_witness witness;
     struct status_backup backup;
     struct status_audit audit;
@@ -96,7 +95,7 @@ struct status_record {
 MUST_USE enum err status_pack_encode(const struct status_record *record, struct buffer *out);
 
 /* Further values at the end of an array are ignored, so that later versions can add some.
- * ERR_MALFORMED. */
+ * ERR_VERSION: there are fewer, as from a server before OLDEST_PEER. ERR_MALFORMED. */
 MUST_USE enum err status_pack_decode(struct bytes packed, struct status_record *out_record);
 
 /* "leader", "follower", "candidate"; static storage. */

@@ -43,17 +43,17 @@ bool member_survey_covers(const struct status_record *holder, const struct statu
         return false;
     }
     /* It has the log from its start, or its own retention has dropped what came before. */
-    if (holder->index_first <= 1 || (holder->has_repair && !status->is_fetching_history)) {
+    if (holder->index_first <= 1 || !status->is_fetching_history) {
         return true;
     }
     if (leaving == NULL) {
         return !status->repair.lacks_history;
     }
-    /* An older version cannot give the oldest entry of a trimmed log. The others are of use only
-     * with a snapshot to replay them from. */
+    /* The oldest entry of a trimmed log may be missing. The others are of use only with a snapshot
+     * to replay them from. */
     has_entries = holder->index_first <= leaving->index_first + (leaving->index_first > 1);
     has_snapshot =
-        !holder->has_repair || leaving->snapshot_first == 0 ||
+        leaving->snapshot_first == 0 ||
         (holder->snapshot_first != 0 && holder->snapshot_first <= leaving->snapshot_first);
     return has_entries && has_snapshot;
 }
@@ -87,8 +87,7 @@ static const char *name_health(const struct replica_member *member, const struct
         return "no-leader";
     }
     if (own != NULL) {
-        /* Versions before 0.7.0 report neither their timeout nor their health. */
-        return own->replica.election_ms != 0 ? member_health_name(own->replica.health) : NULL;
+        return member_health_name(own->replica.health);
     }
     return member->is_connected && member->health != MEMBER_HEALTHY
                ? member_health_name(member->health)
@@ -105,8 +104,6 @@ static void print_json(
     if (own != NULL) {
         printf(",\"firstIndex\":%" PRIu64 ",\"lastIndex\":%" PRIu64, own->index_first,
             own->replica.stored_index);
-    }
-    if (own != NULL && own->has_repair) {
         printf(",\"history\":\"%s\"", name_history(own));
     }
     if (health != NULL) {
@@ -126,8 +123,8 @@ static void add_row(struct text_table *table, const struct replica_member *membe
         snprintf(last, sizeof last, "%" PRIu64, own != NULL ? own->replica.stored_index : match);
     }
     if (own != NULL && knows_history(own)) {
-        snprintf(history, sizeof history, "from entry %" PRIu64 "%s%s", own->index_first,
-            own->has_repair ? ", " : "", own->has_repair ? name_history(own) : "");
+        snprintf(history, sizeof history, "from entry %" PRIu64 ", %s", own->index_first,
+            name_history(own));
     }
     text_table_format(table, "%" PRIu64, member->id);
     text_table_add_line(
@@ -190,7 +187,6 @@ static bool ask(struct console *console, const struct status_record *asked, uint
            ask_member(console, member, out_record);
 }
 
-/* Older versions have no inventory, and answer ERR_NOT_FOUND. */
 static enum err ask_inventory(struct console *console, const struct status_record *asked,
     uint32_t position, const char *path, struct buffer *out)
 {
@@ -214,8 +210,8 @@ static bool has_hashes(struct console *console, const struct status_record *aske
 {
     AUTO(buffer_deinit) struct buffer inventory = {0};
 
-    return ask_inventory(console, asked, position, PROVER_REFRESH, &inventory) == ERR_NOT_FOUND ||
-           tree_transfer_covers(buffer_bytes(&inventory), wanted);
+    (void)!ask_inventory(console, asked, position, PROVER_REFRESH, &inventory); /* Else empty. */
+    return tree_transfer_covers(buffer_bytes(&inventory), wanted);
 }
 
 static struct survey take_survey(
@@ -264,8 +260,7 @@ static void describe(const struct survey *survey, uint64_t id, char *out, size_t
         snprintf(out, size, "no other server answers");
     } else if (survey->lacks_hashes) {
         snprintf(out, size,
-            "no other server has the Merkle hashes of server %" PRIu64
-            ", which checkpoints need (servers before 0.7.0 cannot send them)",
+            "no other server has the Merkle hashes of server %" PRIu64 ", which checkpoints need",
             id);
     } else if (survey->is_best_damaged) {
         snprintf(out, size, "the history on server %" PRIu64 " is damaged", survey->best_id);

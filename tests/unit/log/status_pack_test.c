@@ -41,7 +41,6 @@ static void fill(struct status_record *record)
     record->archived_index = 11;
     record->index_first = 12;
     record->snapshot_first = 20;
-    record->has_repair = true;
     status->repair.is_damaged = true;
     record->archive_size = 13;
     record->archive_used = 14;
@@ -103,6 +102,19 @@ static void what_a_later_version_adds_is_ignored(void **cmocka_state)
     assert_int_equal(status_pack_decode(buffer_bytes(&out), &record), ERR_OK);
 }
 
+/* 0.9.0 sends 36 values. */
+static void a_status_with_fewer_values_is_from_an_old_server(void **cmocka_state)
+{
+    AUTO(buffer_deinit) struct buffer out = {.size_max = 65536};
+    struct status_record record;
+
+    (void)cmocka_state;
+    fill(&record);
+    assert_int_equal(status_pack_encode(&record, &out), ERR_OK);
+    out.base[2] = 36;
+    assert_int_equal(status_pack_decode(buffer_bytes(&out), &record), ERR_VERSION);
+}
+
 static void roles_have_names(void **cmocka_state)
 {
     (void)cmocka_state;
@@ -117,6 +129,7 @@ int main(void)
         cmocka_unit_test(a_status_is_what_was_encoded),
         cmocka_unit_test(a_cut_status_is_malformed),
         cmocka_unit_test(what_a_later_version_adds_is_ignored),
+        cmocka_unit_test(a_status_with_fewer_values_is_from_an_old_server),
         cmocka_unit_test(roles_have_names),
     };
 

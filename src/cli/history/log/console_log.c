@@ -22,7 +22,6 @@ struct archive {
     struct console *console;
     struct error *error;
     uint64_t last_index;
-    bool reads_bundles;
 };
 
 static enum err collect(void *data, struct bytes payload, struct error *error)
@@ -75,18 +74,11 @@ static enum err forward_entry(void *data, const struct archive_entry *entry)
     return entry_counter->on_entry(entry_counter->data, entry);
 }
 
-/* Forwards nothing if the entry at `index` is not compressed, or the server is older than 0.7.0. */
+/* Forwards nothing if the entry at `index` is not compressed. */
 static enum err read_bundles(struct archive *archive, uint64_t index, uint64_t count,
     struct buffer *batch, struct entry_counter *counter)
 {
-    enum err err =
-        call_server(archive, VERB_ENTRIES, (uint64_t[]){index, count, ENTRIES_BUNDLES}, 3, batch);
-
-    if (err == ERR_MALFORMED) {
-        archive->reads_bundles = false;
-        return ERR_OK;
-    }
-    TRY(err);
+    TRY(call_server(archive, VERB_ENTRIES, (uint64_t[]){index, count, ENTRIES_BUNDLES}, 3, batch));
     return bundle_batch_decode(buffer_bytes(batch), index, count, forward_entry, counter);
 }
 
@@ -106,9 +98,7 @@ static enum err read_entries(struct archive *archive, uint64_t index, uint64_t e
 
     while (entry_counter.count > 0 && entries_max > 0) {
         entry_counter.count = 0;
-        if (archive->reads_bundles) {
-            TRY(read_bundles(archive, index, entries_max, &batch, &entry_counter));
-        }
+        TRY(read_bundles(archive, index, entries_max, &batch, &entry_counter));
         if (entry_counter.count == 0) {
             TRY(read_plain(archive, index, entries_max < wanted ? entries_max : wanted, &batch,
                 &entry_counter));
@@ -240,7 +230,6 @@ enum err console_log_open(struct console *console, struct console_log *out_log, 
 void console_log_skip_hashes(struct console_log *log)
 {
     log->log.skips_body_hashes = true;
-    log->log.archive->reads_bundles = true;
 }
 
 void console_log_close(struct console_log *log)

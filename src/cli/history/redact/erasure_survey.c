@@ -141,7 +141,6 @@ static enum err on_erasure_read(void *data, struct bytes payload, struct error *
                : error_set(error, ERR_VERSION, "cannot decode the server's response");
 }
 
-/* ERR_MALFORMED: the server is older than 0.7.0. */
 static enum err read_erasure(struct console *console, struct erasure_status *out_status)
 {
     static const uint8_t erasure[] = {0x91, 0xc3};
@@ -186,7 +185,7 @@ static struct finding examine(const struct survey *survey, struct console *conso
     enum err err =
         read_status(console, id, &record) ? read_erasure(console, &erasure) : ERR_TIMEOUT;
 
-    if (err != ERR_OK && err != ERR_MALFORMED) {
+    if (err != ERR_OK) {
         return (struct finding){.problem = "it does not answer"};
     }
     if (erasure.state == ERASURE_FAILING) {

@@ -34,8 +34,7 @@ enum {
     ROUND_SIZE_MAX = 64 << 20,
     NOTES_SIZE_MAX = 1 << 20,
     CONFLICTS_MAX = 16,
-    ROUND_SHARE = 4,       /* A round takes at most this part of the memory budget. */
-    OLD_ENTRIES_MAX = 8000 /* Servers before 0.6.0 drop purges that overflow their queue. */
+    ROUND_SHARE = 4 /* A round takes at most this part of the memory budget. */
 };
 
 struct redacting {
@@ -176,9 +175,8 @@ static enum err connect_to_longest_history(
     return console_open(&redacting->console, &redacting->redirected, &redacting->error);
 }
 
-/* The leader orders redactions of the log, but not those of the backup, and not before 0.9.0. The
- * lock is on an existing file, so that it works on a full disk. Only another holder is a failure.
- */
+/* The leader orders redactions of the log, but not those of the backup. The lock is on an existing
+ * file, so that it works on a full disk. Only another holder is a failure. */
 static enum err lock_data_dir(struct redacting *redacting, const char *dir)
 {
     char path[PATH_MAX];
@@ -366,39 +364,6 @@ static enum err plan(struct redacting *redacting, const struct arguments *argume
 
 /* -- Erasing ----------------------------------------------------------------------------------- */
 
-static enum err on_level_read(void *data, const struct state_record *record, struct error *error)
-{
-    struct level_record level;
-
-    (void)error;
-    *(bool *)data |= !level_is_cluster(record->key) &&
-                     level_decode(record->body, &level) == ERR_OK &&
-                     text_begins(level.version, "0.5.");
-    return ERR_OK;
-}
-
-static enum err check_servers(struct redacting *redacting)
-{
-    const struct state_query query = {.kind = STATE_QUERY_LIST,
-        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", ""),
-        .limit = STATE_QUERY_LIST_MAX};
-    const struct redaction *redaction = &redacting->redaction;
-    bool has_old = !redaction->options.has_replacements;
-
-    if (redaction->entries_total <= OLD_ENTRIES_MAX) {
-        return ERR_OK;
-    }
-    TRY(console_query_read(
-        &redacting->console, &query, on_level_read, &has_old, &redacting->error));
-    if (!has_old) {
-        return ERR_OK;
-    }
-    return error_set(&redacting->error, ERR_VERSION,
-        "nothing was erased: the values are in %" PRIu64 " entries, and servers before 0.6.0 can "
-        "erase only %d; upgrade all servers first",
-        redaction->entries_total, OLD_ENTRIES_MAX);
-}
-
 static enum err plan_rest(struct redacting *redacting)
 {
     TRY(await_earlier(redacting, plan_again(redacting)));
@@ -533,7 +498,6 @@ static enum err execute_plan(struct redacting *redacting, const struct arguments
                 : "name what leaked with --field");
     }
     if (!is_empty) {
-        TRY(check_servers(redacting));
         TRY(redact_command_commit(redaction, &redacting->console, true, &redacting->error));
     }
     redact_command_print_recipients(

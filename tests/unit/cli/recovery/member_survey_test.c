@@ -3,13 +3,11 @@
 
 #include "unit/unit.h"
 
-static const struct status_record whole = {
-    .has_repair = true, .index_first = 1, .snapshot_first = 1};
+static const struct status_record whole = {.index_first = 1, .snapshot_first = 1};
 
 static struct status_record fetching_from(uint64_t index)
 {
-    return (struct status_record){.has_repair = true,
-        .index_first = index,
+    return (struct status_record){.index_first = index,
         .snapshot_first = index,
         .replica = {.is_fetching_history = true, .repair.lacks_history = true}};
 }
