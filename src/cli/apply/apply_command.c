@@ -408,21 +408,6 @@ static enum err follow(struct command *command, struct doc *answer)
     return print_outcome(deadline, command->is_json);
 }
 
-/* kubectl prints the refusal itself, so test for "range", which is as new as "reason". */
-static bool is_too_old_for_reason(struct command *command)
-{
-    const struct history_request query = {
-        .from = bytes_of_string("-1s"), .range = true, .limit = 1};
-    struct kubectl_call call = command->call;
-    struct error ignored = {0};
-    struct doc answer;
-
-    call.is_quiet = true;
-    return kubectl_call_history(&call, "history", &query, &command->arena, &answer, &ignored) ==
-               ERR_OK &&
-           !HAS(&answer, HistoryResult.range);
-}
-
 static enum err apply(struct command *command)
 {
     const struct arguments *arguments = command->arguments;
@@ -438,14 +423,7 @@ static enum err apply(struct command *command)
         return error_set(&command->error, ERR_INVALID, "the input has no objects");
     }
     TRY(add_documents(command));
-    err = send_request(command, "/record/apply", &answer);
-    if (err != ERR_OK && err != ERR_UNAVAILABLE && arguments->reason != NULL &&
-        is_too_old_for_reason(command)) {
-        command->error = (struct error){0};
-        return error_set(&command->error, ERR_UNSUPPORTED,
-            "nothing was changed: the server is too old for --reason, which needs version 0.8.0");
-    }
-    TRY(err);
+    TRY(send_request(command, "/record/apply", &answer));
     if (arguments->check_images && !HAS(&answer, ApplyResult.errors)) {
         TRY(image_check_run(command->env, &command->tree, &answer, &command->error));
     }

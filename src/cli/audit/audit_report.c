@@ -201,11 +201,7 @@ static void write_report(
                      *to = GET(answer, Report.to), *omitted = GET(answer, Report.omitted);
     struct bytes title = bytes_of_string("OMITTED");
 
-    /* Servers before 0.6.0 send no `omitted`. */
-    (void)fprintf(stderr, "%sPeriod: %.*s (revision %lld) to %.*s (revision %lld)\n",
-        omitted == NULL && GET_BOOL(answer, Report.truncated)
-            ? "Warning: the log does not reach back as far as requested.\n"
-            : "",
+    (void)fprintf(stderr, "Period: %.*s (revision %lld) to %.*s (revision %lld)\n",
         TEXT_OF(GET_TEXT(from, HistoryPoint.time)), (long long)GET_INT(from, HistoryPoint.revision),
         TEXT_OF(GET_TEXT(to, HistoryPoint.time)), (long long)GET_INT(to, HistoryPoint.revision));
     FOR_EACH (omission, omitted) {

@@ -12,6 +12,7 @@
 #include "base/shown_text.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "base/version_skew.h"
 #include "cli/access/admin_api.h"
 #include "cli/history/incidents/incident_logs.h"
 #include "cli/history/kubectl/kubectl_call.h"
@@ -235,10 +236,14 @@ static enum err build_query(struct query_run *query_run, const char *range, cons
 
 /* -- Running the query ------------------------------------------------------------------------- */
 
+/* A server that sends no coverage also ignores unknown parameters without a warning. */
 static enum err query_into(struct query_run *query_run, struct arena *arena, struct doc *out_answer)
 {
-    return kubectl_call_history(&query_run->call, query_verb_name(query_run->question.verb),
-        &query_run->question.request, arena, out_answer, &query_run->error);
+    TRY(kubectl_call_history(&query_run->call, query_verb_name(query_run->question.verb),
+        &query_run->question.request, arena, out_answer, &query_run->error));
+    return HAS(out_answer, CoveredResult.coverage)
+               ? ERR_OK
+               : version_skew_fail("the server", &query_run->error);
 }
 
 /* Move a page's items to `items`. A table needs only a summary of their fields, which may be
@@ -268,30 +273,6 @@ static enum err keep_page(
     return writing.tree.err;
 }
 
-/* A server before version 0.10.0 ignores unknown parameters without a warning. */
-static enum err check_understood(struct query_run *query_run, const struct doc *page)
-{
-    const struct query_question *question = &query_run->question;
-
-    if ((question->request.grep.size + question->request.label_selector.size > 0 &&
-            !GET_BOOL(page, HistoryResult.filtered)) ||
-        ((question->request.revision != 0 || question->request.range) &&
-            !HAS(page, HistoryResult.range))) {
-        return error_set(&query_run->error, ERR_UNSUPPORTED,
-            "the server is too old: show, revert, --grep, -l and --watch need version 0.8.0");
-    }
-    if ((question->request.release.size > 0 && !HAS(page, HistoryResult.release)) ||
-        (question->request.except_releases.size > 0 && !GET_BOOL(page, HistoryResult.filtered))) {
-        return error_set(&query_run->error, ERR_UNSUPPORTED,
-            "the server is too old: releases need version 0.9.0");
-    }
-    if (question->request.releases_of.size > 0 && !GET_BOOL(page, HistoryResult.filtered)) {
-        return error_set(&query_run->error, ERR_UNSUPPORTED,
-            "the server is too old: a list of releases needs version 0.10.0");
-    }
-    return ERR_OK;
-}
-
 /* Read the history in pages, so that the server holds little of it at a time. */
 static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
 {
@@ -307,7 +288,6 @@ static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
         struct doc page = doc_null();
 
         TRY(query_into(query_run, &scratch, &page));
-        TRY(check_understood(query_run, &page));
         TRY(keep_page(query_run, &scratch, &page, &items));
         TRY(doc_object_set(&page, &scratch, KEY_BYTES(HistoryResult.items), doc_null()));
         TRY(doc_copy(&page, tree.arena, &page));
@@ -359,8 +339,7 @@ static enum err query_cluster(struct query_run *query_run, struct doc *out_answe
     if (query_run->question.verb == QUERY_HISTORY) {
         return query_pages(query_run, out_answer);
     }
-    TRY(query_into(query_run, &query_run->arena, out_answer));
-    return check_understood(query_run, out_answer);
+    return query_into(query_run, &query_run->arena, out_answer);
 }
 
 /* Extract the JSON patch from a diff. A patch does not name its target, so the diff must contain
@@ -580,9 +559,6 @@ enum err history_command_resolve_release(
     err = set_release_namespace(&query_run);
     if (err == ERR_OK) {
         err = query_into(&query_run, &query_run.arena, &answer);
-    }
-    if (err == ERR_OK) {
-        err = check_understood(&query_run, &answer);
     }
     end = GET_INT(&answer, HistoryResult.release.end.revision);
     *error = query_run.error;

@@ -72,7 +72,7 @@ const drawText = (text, [from, to]) => h("span", {}, text.slice(0, from), h("mar
 const drawRow = ({ side, text, number, edit, who }) =>
   h("dd", { class: side, "data-line": number }, edit ? drawText(text, edit) : text, who && byline(who));
 
-// Huge plans and servers before 0.8.0 have no hunks, so a value may be a whole file.
+// Huge plans have no hunks, so a value may be a whole file.
 function drawValues(field) {
   const show = (one) => (typeof one === "string" && /\n./.test(one) ? one : value(one, field));
 

@@ -215,9 +215,7 @@ class Health {
       redraw(this.notice, [readAt, problem.message], () => [h("b", {}, `Not updated since ${clock(new Date(readAt))}. `),
         problem.message, ` ${problem.advice?.text ?? ""} `, h("code", {}, problem.advice?.command)]);
     } else if (problem) {
-      redraw(this.state, problem.message, () => (problem.code === 404
-        ? empty("This server cannot list incidents.", "They need reckon 0.4.0 or newer. The other views still work.")
-        : failed(problem, () => this.feed.refresh())));
+      redraw(this.state, problem.message, () => failed(problem, () => this.feed.refresh()));
     }
   }
 

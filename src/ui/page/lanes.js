@@ -72,15 +72,12 @@ export function makeLanes(workloads, incidents, changes) {
 }
 
 // The incidents of ongoing outages, in groups that start with the root. Those with a cause come first.
-// Servers before 0.5.0 list each workload separately.
 export function groupByCause(incidents) {
   const groups = new Map();
 
   for (const incident of incidents.filter(({ outageTo }) => outageTo === undefined)) {
-    const key = incident.outageId ?? incident.cause?.who.revision ?? keyOf(incident.through ?? incident.workload);
+    const key = incident.outageId;
     (groups.get(key) ?? groups.set(key, []).get(key)).push(incident);
   }
-  return [...groups.values()]
-    .map((group) => (group[0].outageId ? group : group.reverse().sort((a, b) => !b.through - !a.through)))
-    .sort(([a], [b]) => !a.cause - !b.cause);
+  return [...groups.values()].sort(([a], [b]) => !a.cause - !b.cause);
 }

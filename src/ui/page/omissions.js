@@ -20,15 +20,9 @@ export function inPages(items, size, noun, draw) {
   ];
 }
 
-// The parts that the response to a query lacks. Servers before 0.10.0 send no `coverage`.
-function missingOf({ coverage, clamped, oldest, omitted = [], notChecked = [] }) {
-  return coverage ? coverage.missing ?? []
-    : [...oldest || clamped ? [{ message: `part of the period is ${clamped ?? "older than the retained history"}` }] : [], ...omitted, ...notChecked];
-}
-
-// The server's sentences for those parts. Each view says by itself how to get past a limit.
+// The server's sentences for what a response lacks. Each view says by itself how to get past a limit.
 export function omissionsOf(answer) {
-  const missing = missingOf(answer).filter(({ reason }) => reason !== "limit");
+  const missing = (answer.coverage?.missing ?? []).filter(({ reason }) => reason !== "limit");
 
   return (answer.unknown ? [{ message: answer.unknown }, ...missing.filter(({ reason }) => reason === "permissions")] : missing)
     .map(({ message }) => `${capitalize(message).replace(/\.$/, "")}.`);

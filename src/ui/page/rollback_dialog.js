@@ -94,7 +94,7 @@ const isPartialRevert = (request, { consequences = [], omitted }) =>
 
 // The response to a dry run of `request`. `question` is drawn below the warnings.
 export function drawPlan(request, answer, question) {
-  const { breakage = [], changes, consequences = [], incomplete, manifests, notChecked, omitted, refused, restarts, to, time: when } = answer;
+  const { breakage = [], changes, consequences = [], incomplete, manifests, omitted, refused, restarts, to, time: when } = answer;
   const { accepted = [], entries, notPredicted = [], uncertain = [], waitsFor } = answer;
   // A warning, such as that Helm will not know of a revert, must not be below a long diff. Nor
   // must a revert's conflicts.
@@ -102,7 +102,7 @@ export function drawPlan(request, answer, question) {
   const warned = warnings.length > 0 && h("ul", { class: "warnings" }, warnings.map(drawConsequence));
   const others = consequences.filter((one) => !warnings.includes(one));
   const listed = others.length > 0 && [h("h4", {}, "Consequences"), h("ul", {}, others.map(drawConsequence))];
-  const unchecked = omissionsOf({ coverage: answer.coverage, notChecked }).map((text) => h("p", { class: "caution" }, text));
+  const unchecked = omissionsOf(answer).map((text) => h("p", { class: "caution" }, text));
 
   if (changes.length === 0) {
     return [h("p", {}, isPartialRevert(request, answer) ? "No part of this change can be reverted." : "Nothing to do: there are no changes to revert."),
@@ -261,7 +261,7 @@ class Back {
 
     this.go.disabled = true;
     await fill(this.plan, sent.then((answer) => answer.next ? this.commitEntries(answer) : answer),
-      ({ revision, changes, consequences = [], entries, omitted, reason: recorded, surprises = [] }) => {
+      ({ revision, changes, consequences = [], entries, omitted, surprises = [] }) => {
         const kept = [...consequences.filter(({ effect }) => isRevert(this.request) && effect === "keep"), ...surprises];
         const success = isRevert(this.request) && (kept.length > 0 || omitted > 0) ? "Partly reverted" : "Done";
         const outcome = surprises.some(({ effect }) => effect === "differs") ? "Not as planned" : success;
@@ -271,7 +271,6 @@ class Back {
         return [h("p", {}, `${outcome}, in ${entries > 1 ? `${entries} entries` : "one entry"}: ${count(changes.length, "change")}, revision ${revision}. `,
           h("a", { href: address("changes", {}), onclick: () => this.dialog.close() }, "Show in the list of changes")),
         kept.length > 0 && h("ul", {}, kept.map(drawConsequence)),
-        reason && !recorded && h("p", { class: "caution" }, "The reason was not recorded: that needs a server of version 0.8.0 or newer."),
         this.followUp && [h("p", {}, "Now run:"), copyable(this.followUp)]];
       }, () => this.look());
   }

@@ -6,16 +6,10 @@
 #include "base/text.h"
 #include "cli/output/word_wrap.h"
 #include "schema/history/history_field.h"
-#include "state/mirror.h"
 
 const struct doc *coverage_notes_of(const struct doc *answer)
 {
-    if (HAS(answer, CoveredResult.coverage)) {
-        return GET(answer, CoveredResult.coverage.missing);
-    }
-    /* Servers before 0.10.0 have only these. */
-    return HAS(answer, IncidentsResult.notChecked) ? GET(answer, IncidentsResult.notChecked)
-                                                   : GET(answer, RangeResult.omitted);
+    return GET(answer, CoveredResult.coverage.missing);
 }
 
 bool coverage_notes_has(const struct doc *answer, const char *reason)
@@ -40,18 +34,9 @@ void coverage_notes_print(const struct doc *omissions)
 
 void coverage_notes_print_answer(const struct doc *answer)
 {
-    const struct doc *oldest = GET(answer, HistoryResult.oldest);
     const struct bytes clamped = GET_TEXT(answer, RangeResult.clamped);
-    struct error sentence = {0};
 
-    if (oldest != NULL && !HAS(answer, CoveredResult.coverage)) {
-        (void)coverage_start_fail(
-            &(struct coverage_start){.revision = (uint64_t)GET_INT(oldest, HistoryPoint.revision),
-                .time_ms = mirror_time_ms(oldest, KEY_OF(HistoryPoint.time)),
-                .is_truncated = true},
-            "part of the period is ", &sentence);
-        word_wrap_format(stderr, "Warning: %s.", sentence.text);
-    } else if (clamped.size > 0 && !coverage_notes_has(answer, "retention")) {
+    if (clamped.size > 0 && !coverage_notes_has(answer, "retention")) {
         word_wrap_format(
             stderr, "The start time is %.*s: starting at the oldest revision.", TEXT_OF(clamped));
     }

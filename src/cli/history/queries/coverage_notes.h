@@ -19,7 +19,7 @@ bool coverage_notes_has(const struct doc *answer, const char *reason);
 /* Warn of each Omission but a limit, for which each command names its own flag. Accepts NULL. */
 void coverage_notes_print(const struct doc *omissions);
 
-/* The same for a whole answer, also one from an older server. */
+/* The same for a whole answer. */
 void coverage_notes_print_answer(const struct doc *answer);
 
 /* Add to the last `page` of a history what only an `earlier` one lacked. */

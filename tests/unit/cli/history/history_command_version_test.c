@@ -5,10 +5,10 @@
 #include "support/reckon_rig.h"
 #include "unit/unit.h"
 
-TEST(a_server_that_ignores_a_filter_is_not_believed)
+TEST(a_server_that_sends_no_coverage_is_too_old)
 {
     static const char *const lines[][2] = {{"show", "99"}, {"revert", "99"},
-        {"history", "--grep=a"}, {"history", "-la"}, {"history", "--watch"}};
+        {"history", "--grep=a"}, {"history", "-la"}, {"history", "--watch"}, {"blame", "cm/a"}};
     static struct reckon_rig rig;
     static struct kubectl_paper paper;
 

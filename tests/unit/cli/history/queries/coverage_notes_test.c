@@ -4,10 +4,8 @@
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
-TEST(the_coverage_replaces_the_fields_of_older_servers)
+TEST(only_the_coverage_says_what_is_missing)
 {
-    assert_true(coverage_notes_has(yaml_doc("{omitted: [{reason: erased}]}"), "erased"));
-    assert_true(coverage_notes_has(yaml_doc("{notChecked: [{reason: permissions}]}"), NULL));
     assert_true(coverage_notes_has(yaml_doc("{coverage: {missing: [{reason: limit}]}}"), "limit"));
     assert_false(
         coverage_notes_has(yaml_doc("{coverage: {missing: [{reason: limit}]}}"), "mirror"));
