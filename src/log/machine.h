@@ -56,10 +56,6 @@ struct machine_ops {
     enum err (*admit)(
         struct machine *machine, const struct machine_command *command, uint64_t *out_growth);
 
-    /* On the leader: whether a command without operations and causes may enter the log
-     * (ERR_VERSION). `body` has no salt. NULL: every command may. */
-    enum err (*admit_uncaused)(struct machine *machine, uint32_t kind, struct bytes body);
-
     /* On the leader, while disks are full. `body` has no salt. NULL: every command is ordinary. */
     enum write_priority (*prioritize)(struct machine *machine, uint32_t kind, struct bytes body);
 

@@ -332,7 +332,6 @@ static enum err admit(struct replica *replica, struct proposal *proposal, uint32
 static enum err check_redaction(
     const struct replica *replica, const struct proposal *proposal, uint32_t operations)
 {
-    const struct machine_ops *ops = replica->machine->ops;
     struct pack_reader reader;
 
     if (operations > 0) {
@@ -341,10 +340,7 @@ static enum err check_redaction(
     pack_reader_init(&reader, proposal->causes);
     (void)pack_read_array(&reader, UINT32_MAX);
     if (pack_read_array(&reader, ENTRY_CAUSES_MAX) == 0) {
-        return ops->admit_uncaused == NULL ? ERR_OK
-                                           : ops->admit_uncaused(replica->machine, proposal->kind,
-                                                 bytes_of(proposal->body.base + ENTRY_SALT_SIZE,
-                                                     proposal->body.size - ENTRY_SALT_SIZE));
+        return ERR_OK;
     }
     return proposal->kind == COMMAND_REDACTION &&
                    pack_read_uint(&reader, UINT64_MAX) < replica->erasure_index

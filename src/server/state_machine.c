@@ -184,34 +184,6 @@ static enum err admit(
                                                            : err;
 }
 
-static bool has_replacement(struct bytes body)
-{
-    struct purge purge;
-
-    if (purge_decode(body, true, &purge) != ERR_OK) {
-        return false;
-    }
-    for (uint32_t i = 0; i < purge.count; i++) {
-        if (command_body_is_replacement(purge.taken[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* A redaction without a cause is from a client before 0.9.0. It cannot replay the edits of lists
- * and strings, so its masks and replacements would miss copies and damage later versions. */
-static enum err admit_uncaused(struct machine *machine, uint32_t kind, struct bytes body)
-{
-    struct origin marker;
-    const bool is_redaction = kind == COMMAND_REDACTION
-                                  ? has_replacement(body)
-                                  : marker_of(kind, body, &marker) && marker.tombstone.key.size > 0;
-
-    return is_redaction && state_stat(of(machine)->state).level >= LEVEL_SEQUENCES ? ERR_VERSION
-                                                                                   : ERR_OK;
-}
-
 static enum write_priority prioritize(struct machine *machine, uint32_t kind, struct bytes body)
 {
     return command_priority_of(state_map(of(machine)->state), kind, body);
@@ -398,7 +370,6 @@ static void install_abort(struct machine *machine)
 
 static const struct machine_ops ops = {
     .admit = admit,
-    .admit_uncaused = admit_uncaused,
     .prioritize = prioritize,
     .usage = usage,
     .apply = apply,

@@ -9,12 +9,9 @@
 #include <cmocka.h>
 
 #include "base/auto.h"
-#include "history/redact/tombstone.h"
-#include "history/replay/entries/command_body.h"
 #include "log/entry.h"
 #include "server/state_query.h"
 #include "state/command_pack.h"
-#include "state/level.h"
 
 static uint64_t applied;
 static uint64_t revision;
@@ -196,56 +193,6 @@ static void what_is_to_be_purged_is_told(void **cmocka_state)
         state_machine_of(machine), COMMAND_REDACTION, bytes_of(purge, sizeof purge), ERR_MALFORMED);
 }
 
-static void set_level(struct machine *machine, unsigned level)
-{
-    AUTO(buffer_deinit) struct buffer record = {.size_max = 100}, body = {.size_max = 200};
-    struct operation operation = {.kind = OPERATION_PUT,
-        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", LEVEL_CLUSTER),
-        .uid = (const uint8_t *)"0123456789abcdef"};
-    struct machine_entry entry = {
-        .kind = COMMAND_OBJECTS, .operations = 1, .index = ++applied, .revision = ++revision};
-
-    assert_int_equal(
-        level_encode(&(struct level_record){bytes_of_string("0.9.0"), level}, &record), ERR_OK);
-    operation.payload = buffer_bytes(&record);
-    assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
-    entry.body = buffer_bytes(&body);
-    assert_int_equal(machine->ops->apply(machine, &entry), ERR_OK);
-}
-
-static void an_old_client_may_not_redact_edits_that_it_cannot_read(void **cmocka_state)
-{
-    AUTO(state_machine_destroy) struct state_machine *owner = NULL;
-    AUTO(buffer_deinit) struct buffer remains = {.size_max = 200}, replacing = {.size_max = 200};
-    AUTO(buffer_deinit) struct buffer masking = {.size_max = 200};
-    static const uint8_t purging[] = {0x90, 0x91, 0x92, 0x02, 0x90};
-    static struct purge purge = {.indices = {1}, .count = 1, .has_taken = true};
-    const struct tombstone_mask mask = {.key = bytes_of("\0a\0b\0c", 6), .to = 1};
-    struct machine *machine;
-
-    (void)cmocka_state;
-    assert_int_equal(state_machine_create(NULL, &owner), ERR_OK);
-    machine = state_machine_of(owner);
-    applied = revision = 0;
-    assert_int_equal(command_body_make_replacement(bytes_of("\x90\x80", 2), &remains), ERR_OK);
-    purge.taken[0] = buffer_bytes(&remains);
-    assert_int_equal(purge_encode(&purge, &replacing), ERR_OK);
-    assert_int_equal(tombstone_encode(&mask, 1, &masking), ERR_OK);
-    for (unsigned level = LEVEL_SEQUENCES - 1; level <= LEVEL_SEQUENCES; level++) {
-        const enum err wanted = level == LEVEL_SEQUENCES ? ERR_VERSION : ERR_OK;
-
-        set_level(machine, level);
-        assert_int_equal(
-            machine->ops->admit_uncaused(machine, COMMAND_REDACTION, buffer_bytes(&replacing)),
-            wanted);
-        assert_int_equal(
-            machine->ops->admit_uncaused(machine, COMMAND_ORIGIN, buffer_bytes(&masking)), wanted);
-        assert_int_equal(machine->ops->admit_uncaused(
-                             machine, COMMAND_REDACTION, bytes_of(purging, sizeof purging)),
-            ERR_OK);
-    }
-}
-
 static void count_heard(void *data, struct object *object)
 {
     assert_int_equal(object_revision(object), 1);
@@ -344,7 +291,6 @@ int main(void)
         cmocka_unit_test(operations_may_say_where_they_come_from),
         cmocka_unit_test(operations_may_be_packed),
         cmocka_unit_test(what_is_to_be_purged_is_told),
-        cmocka_unit_test(an_old_client_may_not_redact_edits_that_it_cannot_read),
         cmocka_unit_test(who_wants_to_know_is_told_of_heartbeats),
         cmocka_unit_test(a_question_that_cannot_be_read_is_refused),
         cmocka_unit_test(an_image_makes_an_equal_machine),
