@@ -118,7 +118,7 @@ def run_with_writer(user, command, writes):
         script.unlink()
 
 
-@follows("use several entries (ifTooLarge", "If it is interrupted, resume it with: ",
+@follows("use several entries (sequence", "If it is interrupted, resume it with: ",
          "stop what writes them")
 def large_plan(user):
     keys, good = delete_large_objects(user)

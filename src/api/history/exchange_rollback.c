@@ -461,8 +461,7 @@ static bool make_plan(struct exchange *exchange)
     const struct rollback_source source = exchange_rollback_source(exchange);
     enum err err;
 
-    rollback->options.is_split =
-        rollback->overflow == OVERFLOW_SPLIT || rollback->stage != STAGE_SINGLE;
+    rollback->options.is_split = rollback->stage != STAGE_SINGLE;
     err = rollback_plan(&rollback->plan, &source, rollback->scopes, &rollback->options);
     rollback->plan.fork_changes = source.is_fork ? &rollback->changes : NULL;
     if (err == ERR_NOT_FOUND) {

@@ -76,8 +76,7 @@ void exchange_rollback_fail_entry(struct exchange *exchange)
     }
     exchange_reject(exchange, 413, "RequestEntityTooLarge",
         "nothing was changed: one log entry holds %s; %s", entry_limit(exchange),
-        may_split ? "reckon rollback and reckon undelete of version 0.6.0 or newer use several "
-                    "entries (ifTooLarge in the API)"
+        may_split ? "reckon rollback and reckon undelete use several entries (sequence in the API)"
                   : "change fewer objects at a time");
 }
 

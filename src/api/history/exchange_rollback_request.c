@@ -152,7 +152,7 @@ static bool read_changes(struct exchange *exchange, const struct doc *request)
 static bool read_overflow(struct exchange *exchange, const struct doc *request)
 {
     static const char *const names[] = {
-        [OVERFLOW_REFUSE] = "refuse", [OVERFLOW_PREVIEW] = "preview", [OVERFLOW_SPLIT] = "split"};
+        [OVERFLOW_REFUSE] = "refuse", [OVERFLOW_PREVIEW] = "preview"};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (TEXT_IS(request, RollbackRequest.ifTooLarge, names[i])) {
@@ -161,7 +161,7 @@ static bool read_overflow(struct exchange *exchange, const struct doc *request)
         }
     }
     return !HAS(request, RollbackRequest.ifTooLarge) ||
-           exchange_bad_request(exchange, "ifTooLarge: expected refuse, preview or split");
+           exchange_bad_request(exchange, "ifTooLarge: expected refuse or preview");
 }
 
 /* A later request of a sequence has a value of ifTooLarge that servers before 0.8.0 refuse. They
@@ -190,7 +190,7 @@ static bool read_sequence(struct exchange *exchange, const struct doc *request)
 }
 
 /* The commands send their request with `kubectl create --raw`, and say in it what the user typed.
- * Those before 0.9.0 do not. */
+ */
 static bool read_command(struct exchange *exchange, const struct doc *request)
 {
     static const char *const commands[] = {"reckon rollback", "reckon revert", "reckon undelete",
@@ -198,18 +198,13 @@ static bool read_command(struct exchange *exchange, const struct doc *request)
         "kubectl incidents", NULL};
     const struct bytes typed = GET_TEXT(request, RollbackRequest.command);
 
-    if (HAS(request, RollbackRequest.command)) {
-        if (!schema_list_has(commands, typed)) {
-            return exchange_bad_request(
-                exchange, "command: expected one such as \"%s\"", commands[0]);
-        }
-        exchange->actor.command = typed;
+    if (!HAS(request, RollbackRequest.command)) {
         return true;
     }
-    if (text_is(exchange->actor.command, "kubectl create")) {
-        exchange->actor.command = bytes_of_string(
-            GET_BOOL(request, RollbackRequest.onlyGone) ? "kubectl undelete" : "kubectl rollback");
+    if (!schema_list_has(commands, typed)) {
+        return exchange_bad_request(exchange, "command: expected one such as \"%s\"", commands[0]);
     }
+    exchange->actor.command = typed;
     return true;
 }
 

@@ -189,8 +189,9 @@ def undelete_in_parts(server):
         delete()
         request = {"to": revision, "onlyGone": True, "objects": [{"type": "ns", "name": "shop"}]}
         server.refused(413, "4 MiB after compression", "POST", "/record/rollback", request)
-        part = server.must("POST", "/record/rollback", {**request, "ifTooLarge": "split"})
-        expect(part["remaining"] > 0 and contents() != before, "only a part is back")
+        plan = server.must("POST", "/record/rollback", {**request, "sequence": True})
+        part = server.must("POST", "/record/rollback", plan["next"])
+        expect("next" in part and contents() != before, "only a part is back")
         expect(command(server, "undelete", "ns/shop", "--to", revision)[0] == 0, "it is resumed")
         expect(contents() == before, "all Secrets are back again")
 

@@ -98,7 +98,7 @@ TEST_WITH(a_workload_in_another_namespace_repairs_nothing, setup, teardown)
     add_webhook("w", SERVICE("default"), "configmaps", "Fail");
     delete_maps();
     rollback_rig_patch("deployments/hook", LABEL);
-    rollback_rig_ask("\"ifTooLarge\":\"split\"", 500);
+    rollback_rig_ask("\"sequence\":true", 500);
 }
 
 TEST_WITH(a_webhook_that_blocks_its_own_server_stops_the_rollback, setup, teardown)
@@ -107,7 +107,7 @@ TEST_WITH(a_webhook_that_blocks_its_own_server_stops_the_rollback, setup, teardo
     rollback_rig_mark();
     rollback_rig_delete("services/hook");
     rollback_rig_patch("deployments/hook", LABEL);
-    rollback_rig_ask("\"ifTooLarge\":\"split\"", 500);
+    rollback_rig_ask("\"sequence\":true", 500);
 }
 
 static const char never[] =
@@ -127,7 +127,7 @@ TEST_WITH(a_policy_with_a_similar_name_repairs_nothing, setup, teardown)
     delete_maps();
     rollback_rig_create("validatingadmissionpolicies/nev", never);
     rollback_rig_create("validatingadmissionpolicies/other", never);
-    rollback_rig_ask("\"ifTooLarge\":\"split\"", 422);
+    rollback_rig_ask("\"sequence\":true", 422);
 }
 
 TEST_WITH(a_policy_that_a_message_quotes_repairs_nothing, setup, teardown)
@@ -180,7 +180,7 @@ TEST_WITH(restoring_another_webhook_repairs_nothing, setup, teardown)
     add_webhook("other", URL, "secrets", "Fail");
     delete_maps();
     rollback_rig_delete("validatingwebhookconfigurations/other");
-    rollback_rig_ask("\"ifTooLarge\":\"split\"", 404);
+    rollback_rig_ask("\"sequence\":true", 404);
 }
 
 TEST_WITH(a_stored_object_is_restored_under_the_rules_of_its_time, setup, teardown)

@@ -163,22 +163,6 @@ TEST_WITH(neither_end_of_a_revert_may_be_ambiguous, setup, teardown)
     }
 }
 
-TEST_WITH(only_the_raw_request_of_a_plugin_is_renamed, setup, teardown)
-{
-    static const char *const commands[][2] = {
-        {"kubectl create", "kubectl rollback"}, {"reckon revert", "reckon revert"}};
-
-    for (size_t i = 0; i < 2; i++) {
-        AUTO(api_answer_deinit) struct api_answer answer = {0};
-
-        api_rig_request(&rollback_rig.api, "POST", "/record/rollback",
-            TEXT("Kubectl-Command: %s\r\n", commands[i][0]),
-            bytes_of_string(TEXT("{\"to\":%llu}", target())), &answer);
-        assert_string_equal(fault.command, commands[i][1]);
-        rollback_rig_create("configmaps/new", "");
-    }
-}
-
 TEST_WITH(the_typed_command_is_recorded, setup, teardown)
 {
     rollback_rig_ask("\"command\":\"helm upgrade\"", 400);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A rollback reaches its target, or says what it leaves. */
 #include "base/auto.h"
+#include "base/text.h"
 #include "state/command.h"
 #include "state/level.h"
 #include "state/mirror.h"
@@ -132,8 +133,21 @@ TEST_WITH(
     assert_string_equal(rollback_rig_field("services/a", ADDRESS), "");
 }
 
+/* Post a request of a sequence, and return the members of the one that follows. */
+static const char *ask_for_next(const char *members)
+{
+    struct bytes next;
+
+    rollback_rig_ask(members, 200);
+    next = text_format(&rollback_rig.arena, "\"ifTooLarge\":\"continue\",\"progress\":\"%.*s\"",
+        TEXT_OF(api_answer_text(&rollback_rig.answer, "next.progress")));
+    return (const char *)next.base;
+}
+
 TEST_WITH(a_policy_that_the_plan_deletes_goes_first, rollback_rig_setup, rollback_rig_teardown)
 {
+    const char *next;
+
     api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "test", LEVEL_NEWEST);
     rollback_rig_create("configmaps/a", "");
     rollback_rig_mark();
@@ -144,13 +158,12 @@ TEST_WITH(a_policy_that_the_plan_deletes_goes_first, rollback_rig_setup, rollbac
         "[CREATE], resources: [configmaps]}]}, validations: [{expression: 'false'}]}");
     rollback_rig_create("validatingadmissionpolicybindings/never",
         "spec: {policyName: never, validationActions: [Deny]}");
-    rollback_rig_ask(SHOP ",\"ifTooLarge\":\"split\"", 422);
+    rollback_rig_ask(SHOP ",\"sequence\":true", 422);
     assert_true(rollback_rig_says("reckon admission suspend"));
     rollback_rig_ask("", 422);
-    rollback_rig_ask("\"ifTooLarge\":\"split\"", 200);
-    assert_true(rollback_rig_says("\"remaining\":1"));
+    next = ask_for_next(ask_for_next("\"sequence\":true"));
     assert_string_equal(rollback_rig_field("configmaps/a", "metadata.name"), "absent");
-    rollback_rig_ask("\"ifTooLarge\":\"split\"", 200);
+    rollback_rig_ask(next, 200);
     assert_string_equal(rollback_rig_listed("changes"), "undelete configmap/a");
 }
 
@@ -202,7 +215,7 @@ TEST_WITH(
 
 TEST_WITH(a_stateful_set_waits_for_its_postponed_claim, rollback_rig_setup, rollback_rig_teardown)
 {
-    const char *uid;
+    const char *uid, *next;
 
     api_rig_put_level(&rollback_rig.api, LEVEL_CLUSTER, "test", LEVEL_NEWEST);
     rollback_rig_create_set(1, "");
@@ -219,10 +232,10 @@ TEST_WITH(a_stateful_set_waits_for_its_postponed_claim, rollback_rig_setup, roll
         "validations: [{expression: 'false'}]}");
     rollback_rig_create("validatingadmissionpolicybindings/never",
         "spec: {policyName: never, validationActions: [Deny]}");
-    rollback_rig_ask("\"ifTooLarge\":\"split\"", 200);
+    next = ask_for_next(ask_for_next("\"sequence\":true"));
     rollback_rig_settle();
     assert_string_equal(rollback_rig_field("pvc/d-db-0", "metadata.uid"), "absent");
-    rollback_rig_ask("\"ifTooLarge\":\"split\"", 200);
+    rollback_rig_ask(next, 200);
     assert_string_equal(rollback_rig_field("pvc/d-db-0", "metadata.uid"), uid);
     assert_string_equal(rollback_rig_field("statefulsets/db", "spec.replicas"), "1");
 }

@@ -69,7 +69,7 @@ static void look_back(void)
 
 static void roll_back(const char *headers, const char *options, struct api_answer *answer)
 {
-    char head[256], body[512];
+    char head[256], body[4096];
 
     (void)snprintf(head, sizeof head, JSON "%s", headers);
     (void)snprintf(body, sizeof body, "{\"to\":\"%llu\",%s}",
@@ -439,17 +439,21 @@ TEST_WITH(a_rollback_larger_than_an_entry_is_refused, begin, end)
     api_answer_deinit(&answer);
 }
 
+static char next[2048]; /* The options that continue the last response's sequence. */
+
 /* Roll back the namespace with more `options`, and return a number in the response. */
 static int64_t roll_back_for(const char *options, const char *member)
 {
     struct api_answer answer;
-    char all[256];
+    char all[sizeof next + sizeof SHOP];
     int64_t number;
 
     (void)snprintf(all, sizeof all, SHOP ",%s", options);
     roll_back("", all, &answer);
     assert_int_equal(answer.code, 200);
     number = tree_int(&answer.doc, member);
+    (void)snprintf(next, sizeof next, "\"ifTooLarge\":\"continue\",\"progress\":\"%.*s\"",
+        TEXT_OF(api_answer_text(&answer, "next.progress")));
     api_answer_deinit(&answer);
     return number;
 }
@@ -462,13 +466,13 @@ TEST_WITH(a_rollback_larger_than_an_entry_is_split_on_request, begin, end)
     put_map("new", "red", true);
     writes = rig.writes;
     assert_int_equal(roll_back_for("\"ifTooLarge\":\"preview\"", "entries"), 3);
-    assert_int_equal(roll_back_for("\"ifTooLarge\":\"split\",\"dryRun\":true", "entries"), 3);
+    assert_int_equal(roll_back_for("\"sequence\":true", "entries"), 3);
     assert_int_equal(rig.writes, writes);
     rig.rivals = 1;
-    assert_int_equal(roll_back_for("\"ifTooLarge\":\"split\"", "remaining"), 19);
-    assert_int_equal(roll_back_for("\"ifTooLarge\":\"split\"", "remaining"), 7);
+    assert_int_equal(roll_back_for(next, "remaining"), 19);
+    assert_int_equal(roll_back_for(next, "remaining"), 7);
     assert_colour("new", "red");
-    assert_int_equal(roll_back_for("\"ifTooLarge\":\"split\"", "remaining"), 0);
+    assert_int_equal(roll_back_for(next, "remaining"), 0);
     assert_int_equal(rig.writes, writes + 3);
     assert_colour("new", NULL);
     assert_int_equal(roll_back_for("\"ifTooLarge\":\"preview\"", "revision"), 0);
@@ -482,7 +486,7 @@ TEST_WITH(the_state_quota_is_checked_before_anything_is_written, begin, end)
     make_large_maps(20);
     writes = rig.writes;
     core_set_state_quota(rig.core, 2 << 20);
-    roll_back("", SHOP ",\"ifTooLarge\":\"split\"", &answer);
+    roll_back("", SHOP ",\"sequence\":true", &answer);
     assert_int_equal(answer.code, 507);
     api_answer_deinit(&answer);
     core_set_state_quota(rig.core, 1);

@@ -63,13 +63,11 @@ TEST_WITH(a_refused_entry_is_not_retried, setup, rollback_rig_teardown)
     assert_true(rollback_rig_says("one log entry holds"));
 }
 
-TEST_WITH(an_unknown_object_is_accepted_only_in_a_split_plan, setup, rollback_rig_teardown)
+TEST_WITH(an_unknown_object_is_refused, setup, rollback_rig_teardown)
 {
     rollback_rig_ask("\"objects\":[" OBJECT("cm", "a") "," OBJECT("cm", "x") "]", 404);
     assert_true(rollback_rig_says("did not exist at that revision"));
-    rollback_rig_ask(
-        "\"ifTooLarge\":\"split\",\"objects\":[" OBJECT("cm", "a") "," OBJECT("cm", "x") "]", 200);
-    assert_true(exists("configmaps/a"));
+    assert_false(exists("configmaps/a"));
 }
 
 static bool finds_breakage(const char *members)
