@@ -32,8 +32,6 @@ def member(field: Any) -> str:
 def type_of(field: Any) -> str:
     if field.type not in TYPES or field.shape != "ONE":
         sys.exit("%s: a parameter is a string, a bool or an int64" % field.where)
-    if field.is_removed:
-        return "REMOVED"
     return "CHOICE" if field.values else TYPES[field.type]
 
 
@@ -51,7 +49,7 @@ def read_routes() -> Routes:
 def members(routes: Routes) -> List[Any]:
     """One field for each name. Routes share the member, so they must agree on its type."""
     first: Dict[str, Any] = {}
-    for field in (field for fields in routes.values() for field in fields if not field.is_removed):
+    for field in (field for fields in routes.values() for field in fields):
         other = first.setdefault(field.name, field)
         if (type_of(field), field.values) != (type_of(other), other.values):
             sys.exit("%s: %s has another type at %s" % (field.where, field.name, other.where))
@@ -75,9 +73,8 @@ def header_lines(fields: List[Any]) -> List[str]:
 
 
 def row(field: Any) -> str:
-    parts = ['.name = "%s"' % field.name, ".type = HISTORY_PARAMETER_" + type_of(field)]
-    if not field.is_removed:
-        parts.append(".offset = offsetof(struct history_request, %s)" % member(field))
+    parts = ['.name = "%s"' % field.name, ".type = HISTORY_PARAMETER_" + type_of(field),
+             ".offset = offsetof(struct history_request, %s)" % member(field)]
     if field.values:
         parts.append(".values = (const char *const[]){%s, NULL}"
                      % ", ".join(map(json.dumps, field.values)))
@@ -101,7 +98,7 @@ def main() -> None:
         sys.exit(__doc__)
     routes = read_routes()
     if sys.argv[1] == "--list":
-        print(json.dumps({name: [field.name for field in fields if not field.is_removed]
+        print(json.dumps({name: [field.name for field in fields]
                           for name, fields in routes.items()}))
         return
     directory, fields = pathlib.Path(sys.argv[1]), members(routes)

@@ -100,7 +100,7 @@ class Document:
         is_in_path = "{%s}" % field.name in path
         return {"name": field.name, "in": "path" if is_in_path else "query",
                 "description": field.doc, "required": is_in_path or "REQUIRED" in field.flags,
-                "schema": self.value(field), **({"deprecated": True} if field.is_removed else {})}
+                "schema": self.value(field)}
 
     def content(self, name: str) -> Json:
         """`name` is that of a structure, or a media type."""

@@ -38,9 +38,7 @@ static const struct history_parameter *find_parameter(
 
 bool history_request_accepts(const struct history_route *route, const char *parameter)
 {
-    const struct history_parameter *found = find_parameter(route, bytes_of_string(parameter));
-
-    return found != NULL && found->type != HISTORY_PARAMETER_REMOVED;
+    return find_parameter(route, bytes_of_string(parameter)) != NULL;
 }
 
 /* -- Decoding ---------------------------------------------------------------------------------- */
@@ -100,8 +98,6 @@ static enum err read_value(const struct history_parameter *parameter, struct byt
         break;
     case HISTORY_PARAMETER_CHOICE:
         return read_choice(parameter, text, member, error);
-    case HISTORY_PARAMETER_REMOVED:
-        break;
     }
     return ERR_OK;
 }
@@ -172,8 +168,6 @@ static struct bytes format_value(const struct history_parameter *parameter,
         if (*(const unsigned *)member != 0) {
             return bytes_of_string(parameter->values[*(const unsigned *)member - 1]);
         }
-        break;
-    case HISTORY_PARAMETER_REMOVED:
         break;
     }
     return bytes_of(NULL, 0);

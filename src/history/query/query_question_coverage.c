@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Decides which period each kind of answer relies on, and has history/coverage describe it. Then it
- * derives the fields that said the same before 0.10.0.
+ * Decides which period each kind of answer relies on, and has history/coverage describe it.
  */
 #include "history/query/query_question_impl.h"
 
@@ -204,37 +203,26 @@ static enum err describe_verb(struct question_run *run, struct doc *answer)
     return verb == QUERY_BACKTEST ? describe_backtest(run, answer) : ERR_OK;
 }
 
-/* `omitted` leaves out what has a field of its own, so that older clients do not print it twice. */
-static void set_older_fields(const struct question_run *run, bool is_clamped, struct doc *answer)
+static void set_summary_fields(const struct question_run *run, bool is_clamped, struct doc *answer)
 {
     const enum query_verb verb = run->question->verb;
     struct coverage *coverage = run->query->coverage;
-    const struct coverage_start *start = &coverage->start;
     struct tree *tree = &coverage->tree;
-    unsigned reasons = COVERAGE_ANY & ~COVERAGE_LIMIT;
-    struct doc omitted;
 
-    if (verb == QUERY_HISTORY && start->is_truncated && run->after == 0 &&
-        !GET_BOOL(answer, HistoryResult.more)) {
-        SET_FIELD(tree, answer, HistoryResult.oldest,
-            coverage_point(tree, start->revision, start->time_ms));
-        reasons &= ~(unsigned)COVERAGE_RETENTION;
-    }
     if (verb <= QUERY_DIFF && is_clamped) {
-        SET_FIELD(tree, answer, RangeResult.clamped, doc_text(coverage_start_reason(start)));
-        reasons &= ~(unsigned)COVERAGE_RETENTION;
+        SET_FIELD(
+            tree, answer, RangeResult.clamped, doc_text(coverage_start_reason(&coverage->start)));
     }
-    omitted = coverage_list(coverage, reasons);
     if (is_report(verb)) {
+        struct doc omitted = coverage_list(coverage, COVERAGE_ANY & ~COVERAGE_LIMIT);
+
         FOR_EACH (note, GET_LIST(answer, Report.omitted)) {
             tree_append(tree, &omitted, *note);
         }
         SET_FIELD(tree, answer, Report.truncated, doc_bool(is_clamped));
+        SET_FIELD(tree, answer, Report.omitted, omitted);
     } else if (coverage->is_restricted) {
         SET_FIELD(tree, answer, RangeResult.restricted, doc_bool(true));
-    }
-    if (is_report(verb) || (omitted.count > 0 && verb != QUERY_INCIDENTS)) {
-        SET_FIELD(tree, answer, RangeResult.omitted, omitted);
     }
 }
 
@@ -253,7 +241,7 @@ enum err query_question_describe(struct question_run *run, struct doc *answer)
     }
     TRY(describe_verb(run, answer));
     check_future(run);
-    set_older_fields(run, is_clamped, answer);
+    set_summary_fields(run, is_clamped, answer);
     return coverage_write(run->query->coverage, answer);
 }
 

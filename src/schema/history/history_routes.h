@@ -15,8 +15,7 @@ enum history_parameter_type {
     HISTORY_PARAMETER_TEXT,     /* `string`: struct bytes. */
     HISTORY_PARAMETER_BOOL,     /* `bool`. */
     HISTORY_PARAMETER_POSITIVE, /* `int64`: uint64_t. */
-    HISTORY_PARAMETER_CHOICE,   /* `values=`: an enum, such as HISTORY_PATCH_PLAN for patch=plan. */
-    HISTORY_PARAMETER_REMOVED   /* Older clients send it. It has no member and no effect. */
+    HISTORY_PARAMETER_CHOICE    /* `values=`: an enum, such as HISTORY_PATCH_PLAN for patch=plan. */
 };
 
 struct history_parameter {

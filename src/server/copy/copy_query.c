@@ -222,8 +222,10 @@ static void join_coverage(struct tree *tree, const struct doc *newer, struct doc
     SET_FIELD(tree, &coverage, Coverage.missing, missing);
     SET_FIELD(tree, &coverage, Coverage.complete, doc_bool(missing.count == 0));
     SET_FIELD(tree, older, CoveredResult.coverage, coverage);
-    SET_FIELD(tree, older, Report.omitted,
-        join_lists(tree, GET(newer, Report.omitted), GET(older, Report.omitted), true));
+    if (HAS(older, Report.omitted)) {
+        SET_FIELD(tree, older, Report.omitted,
+            join_lists(tree, GET(newer, Report.omitted), GET(older, Report.omitted), true));
+    }
 }
 
 /* Put the rows of `newer` before those of `older`, which says where the joined list ends. */
@@ -332,8 +334,10 @@ static enum err ask_all(struct copy_run *run, struct doc *out_result, struct err
         TRY(may_be_elsewhere(err) ? ERR_OK : err);
         if (err != ERR_OK && outcome == ERR_OK && skipped.count > 0) {
             add_missing(&run->tree, &result, &skipped);
-            SET_FIELD(&run->tree, &result, Report.omitted,
-                join_lists(&run->tree, GET(&result, Report.omitted), &skipped, true));
+            if (HAS(&result, Report.omitted)) {
+                SET_FIELD(&run->tree, &result, Report.omitted,
+                    join_lists(&run->tree, GET(&result, Report.omitted), &skipped, true));
+            }
         } else if (err == ERR_OK && is_full && GET_COUNT(&older, HistoryResult.items) > 0) {
             cut_at(run, i, &result);
         } else if (err == ERR_OK) {

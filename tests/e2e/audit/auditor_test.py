@@ -179,8 +179,8 @@ def answers_name_the_missing_permissions(cluster):
         return [json.loads(ask_as(cluster, "tina", *request)[1])[key] for key, *request in (
             ("notChecked", "/record/incidents?namespace=blue"),
             ("notChecked", "/record/apply", "POST", {"items": [web], "dryRun": True}),
-            ("omitted", "/record/history?namespace=blue"),
-            ("omitted", "/record/diff?from=%d" % start))]
+            ("coverage", "/record/history?namespace=blue"),
+            ("coverage", "/record/diff?from=%d" % start))]
 
     start, web = cluster.revision(), deployment("web", "web:1", namespace="default")
     bind_everywhere(cluster, "reckon:past", "tina")

@@ -76,18 +76,14 @@ TEST_WITH(ignored_parameters_get_a_warning, set_up, tear_down)
     assert_int_equal(warnings.count, HISTORY_REQUEST_WARNINGS_MAX);
 }
 
-TEST_WITH(kubernetes_clients_and_older_ones_get_no_warning, set_up, tear_down)
+TEST_WITH(kubernetes_clients_get_no_warning, set_up, tear_down)
 {
     static const char *const targets[] = {"/record/history?timeout=32s&&pretty=true",
-        "/record/apply?timeout=5s", "/record/blame?all=true&releases=true",
-        "/record/why?releases=true", "/record/incidents?releases=true",
-        "/record/who-can?releases=true", "/record/reads?releases=true",
-        "/record/images?releases=true", "/record/changes?releases=true"};
+        "/record/apply?timeout=5s", "/record/blame?all=true"};
 
     for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
         assert_int_equal(decode(targets[i]), ERR_OK);
         assert_int_equal(warnings.count, 0);
-        assert_false(request.releases);
     }
 }
 

@@ -82,10 +82,10 @@ TEST_WITH(a_history_says_where_retention_cut_it, set_up, tear_down)
     history_rig_image(&past);
     (void)history_rig_put(&past, "a", "{'data': {'x': '3'}}");
     assert_int_equal(query_question_run(&asked, &query, 1000, &arena, &answer, &error), ERR_OK);
-    assert_null(tree_at(&answer, "oldest"));
+    assert_null(tree_at(&answer, "coverage.missing"));
     history_rig_trim(&past, 3);
     assert_int_equal(query_question_run(&asked, &query, 1000, &arena, &answer, &error), ERR_OK);
-    assert_int_equal(tree_int(tree_at(&answer, "oldest"), "revision"), 2);
+    assert_int_equal(tree_int(tree_at(&answer, "coverage.oldest"), "revision"), 2);
     asked.request.revision = 3;
     assert_int_equal(query_question_run(&asked, &query, 1000, &arena, &answer, &error), ERR_OK);
     assert_true(text_is(tree_text(tree_at(&answer, "items.0.fields.0"), "before"), "2"));
