@@ -260,21 +260,12 @@ static enum err set_flag(
 }
 
 /* The flag of that name that the subcommand has; -1: it has none. */
-/* Former names of flags. They are accepted, also in configuration files, but not shown in help. */
-static const char *const former_names[FLAG_COUNT] = {
-    [FLAG_bodies] = "bodies",
-    [FLAG_certificate_minutes] = "certificate-minutes",
-    [FLAG_seal_key] = "seal-key",
-};
-
 static int find_flag(const struct subcommand *subcommand, const char *name, size_t size)
 {
     const struct bytes typed = bytes_of(name, size);
 
     for (int i = 0; i < FLAG_COUNT; i++) {
-        if ((subcommand == NULL || subcommand->has[i]) &&
-            (text_is(typed, flags[i].name) ||
-                (former_names[i] != NULL && text_is(typed, former_names[i])))) {
+        if ((subcommand == NULL || subcommand->has[i]) && text_is(typed, flags[i].name)) {
             return i;
         }
     }

@@ -41,10 +41,10 @@ BESIDE = [
 
 
 class Page:
-    """Context manager that runs `reckon browse`."""
+    """Context manager that runs `reckon ui`."""
 
     def __init__(self, here, config):
-        self.words = [here.reckon, "browse", "--no-open", "--kubeconfig", config]
+        self.words = [here.reckon, "ui", "--no-open", "--kubeconfig", config]
         self.environment = here.environment
         self.process = self.url = None
 
@@ -61,7 +61,7 @@ class Page:
         code = self.process.wait(timeout=TIMEOUT_S)
         self.process.stdout.close()
         if code != 0:
-            raise SystemExit("reckon browse ended with %d" % code)
+            raise SystemExit("reckon ui ended with %d" % code)
 
 
 def change(here):

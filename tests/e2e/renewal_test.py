@@ -72,10 +72,10 @@ def outlives_its_certificates(here):
 
 
 def step(here):
-    """Return the output of `reckon authority rotate`, or nothing if a member is not ready yet."""
-    done = subprocess.run([here.reckon, "authority", "rotate", "--force", "--data", here.server(1)],
+    """Return the output of `reckon ca rotate`, or nothing if a member is not ready yet."""
+    done = subprocess.run([here.reckon, "ca", "rotate", "--force", "--data", here.server(1)],
                           text=True, capture_output=True, check=False, timeout=machine.TIMEOUT_S)
-    print("$ reckon authority rotate\n%s%s" % (done.stdout, done.stderr), flush=True)
+    print("$ reckon ca rotate\n%s%s" % (done.stdout, done.stderr), flush=True)
     return done.stdout if done.returncode == 0 else ""
 
 
@@ -109,7 +109,7 @@ def main():
         return 77
     with tempfile.TemporaryDirectory(prefix="reckon-renewal-") as folder, \
             machine.Machine(sys.argv[1], folder, servers=1, nodes=1, registry=PORT,
-                            flags=["--certificate-minutes", str(MINUTES)]) as here:
+                            flags=["--certificate-ttl-minutes", str(MINUTES)]) as here:
         here.kubectl = kubectls[-1]
         outlives_its_certificates(here)
         gets_another_authority(here)

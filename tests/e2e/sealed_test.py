@@ -91,21 +91,21 @@ def check(here):
     keys = os.path.join(here.folder, "keys")
 
     here.cluster.start(1)
-    here.wait_for(" 0\n", "seal", "list")  # Wait until a key exists.
+    here.wait_for(" 0\n", "encryption", "list")  # Wait until a key exists.
     here.ask("apply", "-f", "-", text=manifest("first"))
     here.ask("apply", "-f", "-", text=manifest(VALUE))
     expect(here.password(), VALUE)
     # Store a Secret unencrypted, as older versions did.
     here.run("object", "put", "/secrets/default/old", "--value",
              '{"metadata":{},"type":"Opaque","data":{"password":"b2xk"}}')
-    here.run("seal", "rotate")
+    here.run("encryption", "rotate")
     expect(here.password("old"), "old")
     expect(here.password(), VALUE)
     write_more(here)
     told = here.run("backup", backup)
     with open(keys, "w", encoding="utf-8") as file:
-        file.write(here.run("seal", "key"))
-    expect(told.split()[-1] in here.run("seal", "list"), True)
+        file.write(here.run("encryption", "key"))
+    expect(told.split()[-1] in here.run("encryption", "list"), True)
     expect(here.cluster.stop(), [0])
     print("%d bytes in %s" % (sum(os.path.getsize(os.path.join(here.cluster.data(1), name))
                                   for name in os.listdir(here.cluster.data(1))),

@@ -104,8 +104,8 @@ def answers(cluster, number, first, last):
     """Every query about the revisions from `first` to `last`, with its answer."""
     api = world.Api(cluster, number)
     data = ("--data", cluster.data(number))
-    yield "log show", cluster.run("log", "show", "--bodies", *data)
-    yield "log show --json", cluster.run("log", "show", "--bodies", "--json", *data)
+    yield "log show", cluster.run("log", "show", "--show-changes", *data)
+    yield "log show --json", cluster.run("log", "show", "--show-changes", "--json", *data)
     yield "history", json.dumps(api.get("/record/history", namespace="default", all="true",
                                         secrets="true", limit=1000))
     yield "watch", watched(api, CORE + "configmaps", first)

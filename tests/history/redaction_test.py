@@ -104,7 +104,7 @@ def check_edited_text(cluster, api, value):
         revision = int(api.ask("PATCH", PATH + "/file", {"data": {"f": "".join(lines)}},
                                form=world.PATCHES["merge"])["metadata"]["resourceVersion"])
         versions[revision] = "".join(lines)
-    shown = cluster.run("log", "show", "--bodies", "--data", cluster.data(1))
+    shown = cluster.run("log", "show", "--show-changes", "--data", cluster.data(1))
     if shown.count("setting-1999:") != 1:
         raise SystemExit("the log does not have an unchanged line exactly once")
     redact(cluster, "--value-stdin", "--yes", value=value)

@@ -152,7 +152,7 @@ def a_value_is_redacted(cluster):
     expect("hunter2" in cluster.cli("history", "leak/a"), "the log has the value")
     cluster.run(1, "redact", "leak/a", "--yes")
     wait_for("the value is gone",
-             lambda: "hunter2" not in cluster.run(1, "log", "show", "--bodies").stdout)
+             lambda: "hunter2" not in cluster.run(1, "log", "show", "--show-changes").stdout)
 
 
 def no_permission_leaks_between_kinds(cluster):

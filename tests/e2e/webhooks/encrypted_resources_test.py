@@ -233,7 +233,7 @@ def backups_and_forks_can_be_read(cluster):
 
 def no_plaintext_is_stored(cluster):
     # Entries may be compressed, so the decoded log is searched too.
-    log = cluster.run(1, "log", "show", "--from", "1", "--bodies", "--json").stdout
+    log = cluster.run(1, "log", "show", "--from", "1", "--show-changes", "--json").stdout
     expect("early" in log and MARK not in log and CODED not in log, "no value is in the log")
     for number in 1, 2, 3, 4:
         expect(not places("%s/%d" % (cluster.folder, number), MARK, CODED), "nor in any file")
@@ -250,7 +250,8 @@ def objects_stay_readable_without_the_setting(cluster):
     expect_note(cluster, "one")
     no_plaintext_is_stored(cluster)
     apply(cluster, "plain")
-    expect(MARK in cluster.run(1, "log", "show", "--bodies", "--json").stdout, "a plain write")
+    expect(MARK in cluster.run(1, "log", "show", "--show-changes", "--json").stdout,
+           "a plain write")
 
 
 if __name__ == "__main__":

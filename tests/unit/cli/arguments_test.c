@@ -245,12 +245,7 @@ static void help_and_version_are_found_where_they_are_looked_for(void **cmocka_s
 
 static void an_alias_is_the_same_subcommand(void **cmocka_state)
 {
-    static const char *const pairs[][2] = {{"reckon ca rotate", "reckon authority rotate"},
-        {"reckon ca status", "reckon authority status"},
-        {"reckon encryption list", "reckon seal list"},
-        {"reckon encryption rotate", "reckon seal rotate"},
-        {"reckon encryption key", "reckon seal key"}, {"reckon ui", "reckon browse"},
-        {"reckon snapshot save f", "reckon backup f"},
+    static const char *const pairs[][2] = {{"reckon snapshot save f", "reckon backup f"},
         {"reckon snapshot restore f", "reckon restore f"}};
 
     (void)cmocka_state;

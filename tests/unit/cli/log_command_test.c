@@ -61,7 +61,8 @@ static void entries_say_who_changed_what(void **cmocka_state)
     assert_non_null(strstr(rig.out, "by admin from 127.0.0.1"));
     assert_non_null(strstr(rig.out, "put    /configmaps/default/n1 at revision 4"));
     assert_null(strstr(rig.out, "needle"));
-    assert_int_equal(reckon_rig_run(&rig, "log", "show", "--last", "1", "--bodies", DATA, NULL), 0);
+    assert_int_equal(
+        reckon_rig_run(&rig, "log", "show", "--last", "1", "--show-changes", DATA, NULL), 0);
     assert_non_null(strstr(rig.out, "{\"v\":\"needle\"}"));
     assert_int_equal(
         reckon_rig_run(&rig, "log", "show", "--from", "4", "--to", "4", "--json", DATA, NULL), 0);

@@ -46,13 +46,13 @@ static int count_lines(const char *text)
 TEST_WITH(the_leader_encrypts_plaintext_secrets, setup, teardown)
 {
     start();
-    reckon_rig_wait(&rig, "  0\n", "seal", "list", DATA); /* The first key. */
+    reckon_rig_wait(&rig, "  0\n", "encryption", "list", DATA); /* The first key. */
     assert_int_equal(
         reckon_rig_run(&rig, "object", "put", "/secrets/default/old", "--value", PLAIN, DATA), 0);
     assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
     start();
     do { /* Wait until no Secret is plaintext. */
-        reckon_rig_wait(&rig, "  1\n", "seal", "list", DATA);
+        reckon_rig_wait(&rig, "  1\n", "encryption", "list", DATA);
     } while (count_lines(rig.out) != 1);
     assert_int_equal(reckon_rig_run(&rig, "object", "get", "/secrets/default/old", DATA), 0);
     /* The CLI decrypts with the key in the data directory. */

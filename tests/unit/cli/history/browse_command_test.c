@@ -50,7 +50,7 @@ TEST_WITH(the_address_is_printed_until_ctrl_c, setup, teardown)
     const char *token;
 
     make_it_interrupt();
-    assert_int_equal(reckon_rig_run(&rig, "browse", "--no-open", NULL), 0);
+    assert_int_equal(reckon_rig_run(&rig, "ui", "--no-open", NULL), 0);
     assert_memory_equal(rig.out, begin, strlen(begin));
     token = strstr(rig.out, middle);
     assert_non_null(token);
@@ -60,7 +60,7 @@ TEST_WITH(the_address_is_printed_until_ctrl_c, setup, teardown)
 TEST_WITH(a_login_failure_is_reported, setup, teardown)
 {
     kubectl_paper_answer(&paper, "", 1);
-    assert_int_equal(reckon_rig_run(&rig, "browse", "--no-open", NULL), EXIT_CODE_FAILED);
+    assert_int_equal(reckon_rig_run(&rig, "ui", "--no-open", NULL), EXIT_CODE_FAILED);
     assert_string_equal(rig.err, "reckon ui: kubectl proxy exited\n");
     assert_string_equal(rig.out, "");
 }

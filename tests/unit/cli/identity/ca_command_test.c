@@ -24,7 +24,7 @@ static int teardown(void **cmocka_state)
 
 static int run(const char *word)
 {
-    return reckon_rig_run(&rig, "authority", word, "--data", rig.servers[1].data, NULL);
+    return reckon_rig_run(&rig, "ca", word, "--data", rig.servers[1].data, NULL);
 }
 
 /* Check that all servers are reachable members, using the new certificates. */
@@ -50,19 +50,18 @@ TEST_WITH(the_ca_is_rotated_while_servers_come_and_go, setup, teardown)
     assert_int_equal(run("rotate"), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.out, "server 3 is not ready"));
     assert_int_equal(
-        reckon_rig_run(&rig, "authority", "status", "--json", "--data", rig.servers[1].data, NULL),
-        0);
+        reckon_rig_run(&rig, "ca", "status", "--json", "--data", rig.servers[1].data, NULL), 0);
     assert_non_null(strstr(rig.out, "\"phase\":\"trusted\",\"notReady\":[{\"name\":\"server 3\""));
     assert_int_equal(rig.out[0], '{');
     assert_int_equal(reckon_rig_start(&rig, 3, NULL, NULL), RECKON_RIG_SERVING);
-    reckon_rig_wait(&rig, "the new CA is now the signing CA", "authority", "rotate", "--data",
+    reckon_rig_wait(&rig, "the new CA is now the signing CA", "ca", "rotate", "--data",
         rig.servers[1].data, NULL);
     expect_all();
     reckon_rig_stop(&rig, 2, SIGTERM);
     assert_int_equal(run("rotate"), EXIT_CODE_FAILED);
     assert_non_null(strstr(rig.out, "server 2 is not ready"));
     assert_int_equal(reckon_rig_start(&rig, 2, NULL, NULL), RECKON_RIG_SERVING);
-    reckon_rig_wait(&rig, "the old CA is no longer trusted", "authority", "rotate", "--data",
+    reckon_rig_wait(&rig, "the old CA is no longer trusted", "ca", "rotate", "--data",
         rig.servers[1].data, NULL);
     expect_all();
 
@@ -90,8 +89,8 @@ TEST_WITH(a_restored_cluster_restarts_its_ca_rotation, setup, teardown)
     assert_int_equal(reckon_rig_run(&rig, "restore", file, "--data", rig.servers[2].data, NULL), 0);
     snprintf(rig.servers[2].address, sizeof rig.servers[2].address, "127.0.0.1:0");
     assert_int_equal(reckon_rig_start(&rig, 2, NULL, NULL), RECKON_RIG_SERVING);
-    reckon_rig_wait(&rig, "is trusted in addition to the current one", "authority", "rotate",
-        "--data", rig.servers[2].data, NULL);
-    reckon_rig_wait(&rig, "the new CA is now the signing CA", "authority", "rotate", "--data",
+    reckon_rig_wait(&rig, "is trusted in addition to the current one", "ca", "rotate", "--data",
+        rig.servers[2].data, NULL);
+    reckon_rig_wait(&rig, "the new CA is now the signing CA", "ca", "rotate", "--data",
         rig.servers[2].data, NULL);
 }

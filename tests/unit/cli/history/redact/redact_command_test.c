@@ -93,7 +93,8 @@ TEST_WITH(a_value_that_was_redacted_is_in_no_byte_of_any_server, set_up, tear_do
     reckon_rig_start_cluster(&rig, 3);
     put("/configmaps/default/a", "{\"data\":{\"p\":\"" VALUE "\"}}");
     put("/configmaps/default/b", "{\"data\":{\"p\":\"other\"}}");
-    reckon_rig_wait(&rig, VALUE, "log", "show", "--bodies", "--data", rig.servers[3].data, NULL);
+    reckon_rig_wait(
+        &rig, VALUE, "log", "show", "--show-changes", "--data", rig.servers[3].data, NULL);
     assert_int_equal(reckon_rig_stop(&rig, 3, SIGTERM), 0);
     put("/configmaps/default/a", "{\"data\":{\"p\":\"" VALUE "\",\"q\":\"1\"}}");
 
@@ -126,7 +127,7 @@ TEST_WITH(a_value_that_was_redacted_is_in_no_byte_of_any_server, set_up, tear_do
 
     /* The log still accepts writes, and its other entries are unchanged. */
     put("/configmaps/default/c", "{\"data\":{}}");
-    assert_int_equal(reckon_rig_run(&rig, "log", "show", "--bodies", DATA, NULL), 0);
+    assert_int_equal(reckon_rig_run(&rig, "log", "show", "--show-changes", DATA, NULL), 0);
     assert_null(strstr(rig.out, VALUE));
     assert_non_null(strstr(rig.out, "{\"data\":{\"p\":\"other\"}}"));
     assert_int_equal(reckon_rig_run(&rig, "redact", "cm/a", DATA, NULL), EXIT_CODE_FAILED);
