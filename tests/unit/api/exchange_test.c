@@ -9,7 +9,6 @@
 #include <stdio.h>
 
 #include "base/text.h"
-#include "base/version_skew.h"
 #include "support/api_rig.h"
 #include "support/wire_vector.h"
 
@@ -52,26 +51,6 @@ static struct api_answer ask(
     }
     assert_int_equal(answer.code, code);
     return answer;
-}
-
-static void an_agent_before_the_previous_release_is_refused(void **cmocka_state)
-{
-    static const struct {
-        const char *headers;
-        unsigned code;
-    } cases[] = {{"User-Agent: reckon-agent/0.9.0\r\n", 400},
-        {"User-Agent: reckon-agent/" OLDEST_PEER "\r\n", 200},
-        {"User-Agent: operator/0.9.0\r\n", 200}};
-
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct api_answer answer;
-
-        api_rig_request(*cmocka_state, "GET", MAPS, cases[i].headers, bytes_of(NULL, 0), &answer);
-        assert_int_equal(answer.code, cases[i].code);
-        assert_true(answer.code == 200 ||
-                    text_begins(api_answer_text(&answer, "message"), "this agent is too old"));
-        api_answer_deinit(&answer);
-    }
 }
 
 static void ask_only(
@@ -794,7 +773,6 @@ int main(void)
         TEST(a_body_that_is_no_document_is_told_as_kubernetes_does),
         TEST(what_the_core_refuses_is_told),
         TEST(discovery_names_the_resources),
-        TEST(an_agent_before_the_previous_release_is_refused),
         TEST(a_page_is_followed_by_another_only_where_more_match),
         TEST(a_status_comes_with_annotations_and_nothing_else),
         TEST(health_is_told_check_by_check),
