@@ -103,7 +103,16 @@ class Scenario:
         self.delete(name)
 
     def pull(self, name, size):
-        self.complete(name, self.push(name, [file(name, bytes(size))]))
+        """If the image does not fit beside the trash, an administrator empties that."""
+        def has_image():
+            if any("MiB are free" in one["message"] for one in self.events(name)):
+                self.cluster.api.ask("DELETE", TRASH)
+            return self.cluster.status(name)["phase"] != "Pending"
+
+        self.start(name, self.push(name, [file(name, bytes(size))]))
+        wait_for(name + " has its image", has_image)
+        self.await_phase(name, "Succeeded")
+        self.delete(name)
 
     def write(self, name, size, volume=None):
         self.complete(name, self.base_image,
@@ -139,9 +148,13 @@ class Scenario:
         self.delete("cancelled")
         wait_for("the pull ends with its pod", lambda: not any(self.store.glob("work/*")))
         expect(self.cluster.proxy.requests["stall", True] == 1, "the pull was not retried")
-        expect(self.trash() == trash, "a pull that cannot fit leaves the trash alone")
-        self.pull("fitting", 70 * MIB)
-        wait_for("the trash has made room for a pull that fits", lambda: not self.trash())
+        self.start("fitting", self.push("fitting", [file("fitting", bytes(70 * MIB))]))
+        wait_for("the pull fails twice", lambda: sum(
+            one["count"] for one in self.events("fitting") if "MiB are free" in one["message"]) > 1)
+        expect(self.trash() == trash, "no pull erases the trash, even if it would then fit")
+        self.cluster.api.ask("DELETE", TRASH)
+        self.await_phase("fitting", "Succeeded")
+        self.delete("fitting")
 
     def check_estimate(self):
         """The upper layer is already downloaded when the lower one turns out not to fit."""

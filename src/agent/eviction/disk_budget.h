@@ -13,7 +13,6 @@
 struct disk_budget {
     struct beacon reserved_bytes, reserved_inodes; /* Pulls leave this much free. */
     struct beacon pulled_bytes;                    /* Written by the running pulls. */
-    struct beacon wanted_bytes; /* The free space with which a failed pull would fit, or 0. */
 };
 
 #endif

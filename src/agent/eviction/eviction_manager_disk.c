@@ -124,25 +124,6 @@ static void on_pruned(void *data, const struct error *error)
     end_round(eviction_manager);
 }
 
-/* The trash is emptied for a failed pull only if the image then fits. */
-static void consider_failed_pull(struct eviction_manager *eviction_manager)
-{
-    const struct eviction_manager_options *options = &eviction_manager->options;
-    struct disk_reclaimer *disk = &eviction_manager->disk;
-    uint64_t wanted = beacon_see(&options->runtime->budget.wanted_bytes), trashed;
-
-    if (wanted == 0 || options->trash == NULL || eviction_manager->load.image_disk.size > 0 ||
-        !trash_purge_measure(options->trash, &trashed)) {
-        return;
-    }
-    beacon_show(&options->runtime->budget.wanted_bytes, 0);
-    if (wanted > disk->trash_target &&
-        (uint64_t)eviction_manager->load.disk.free + trashed >= wanted) {
-        disk->trash_target = wanted;
-        disk->next_round_ms = 0;
-    }
-}
-
 void eviction_manager_reclaim_disk(struct eviction_manager *eviction_manager)
 {
     struct disk_reclaimer *disk = &eviction_manager->disk;
@@ -155,7 +136,6 @@ void eviction_manager_reclaim_disk(struct eviction_manager *eviction_manager)
     pressure_pull_reserve(load, &bytes, &inodes);
     beacon_show(&runtime->budget.reserved_bytes, bytes);
     beacon_show(&runtime->budget.reserved_inodes, inodes);
-    consider_failed_pull(eviction_manager);
     if ((is_short && !disk->is_short) ||
         (disk->round_ends_ms == 0 &&
             (now_ms >= disk->next_round_ms || (is_low && !disk->is_low)))) {

@@ -183,6 +183,12 @@ uint64_t pressure_disk_target(const struct host_load *load)
     return target_of(&images);
 }
 
+static int64_t pull_margin(const struct host_room *disk)
+{
+    return lower(part_of(disk, PULL_MARGIN_PERCENT), PULL_MARGIN_BYTES_MAX);
+}
+
+/* The trash is emptied only within the space that pulls leave free, so no pull causes that. */
 uint64_t pressure_trash_target(const struct host_load *load)
 {
     int64_t threshold = highest_for_bytes(load);
@@ -193,7 +199,9 @@ uint64_t pressure_trash_target(const struct host_load *load)
     if (is_below(&load->inodes, highest_for_inodes(load))) {
         return UINT64_MAX;
     }
-    return is_below(&load->disk, threshold + margin) ? (uint64_t)(threshold + 2 * margin) : 0;
+    return is_below(&load->disk, threshold + pull_margin(&load->disk) / 2)
+               ? (uint64_t)(threshold + margin)
+               : 0;
 }
 
 bool pressure_is_disk_short(const struct host_load *load)
@@ -206,9 +214,7 @@ void pressure_pull_reserve(const struct host_load *load, uint64_t *out_bytes, ui
 {
     struct host_load images = load_of_images(load);
 
-    *out_bytes =
-        (uint64_t)(highest_for_bytes(&images) +
-                   lower(part_of(&images.disk, PULL_MARGIN_PERCENT), PULL_MARGIN_BYTES_MAX));
+    *out_bytes = (uint64_t)(highest_for_bytes(&images) + pull_margin(&images.disk));
     *out_inodes =
         (uint64_t)(highest_for_inodes(&images) +
                    lower(part_of(&images.inodes, PULL_MARGIN_PERCENT), PULL_MARGIN_INODES_MAX));

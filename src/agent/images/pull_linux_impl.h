@@ -71,7 +71,7 @@ void pull_space_release(struct pull *pull, uint64_t bytes);
 /* The space that a downloaded layer needs when it is unpacked. */
 uint64_t pull_space_measure(struct pull *pull, int fd);
 
-/* After ERR_NO_SPACE: remove the pull's data, report the sizes, and ask for `needed` bytes. */
+/* After ERR_NO_SPACE: remove the pull's data, and report the sizes. */
 void pull_space_give_up(struct pull *pull, uint64_t compressed, uint64_t needed);
 
 #endif

@@ -4,10 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/host/disk_use_linux.h"
 #include "agent/restore/lost_volume.h"
 #include "agent/volumes/volume_disk_linux.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "base/trace.h"
 #include "schema/field/field.h"
@@ -122,7 +120,7 @@ static bool has_own_disk(const struct trash_purge *purge)
     return volume_disk_is_separate(purge->data_dir, "persistent");
 }
 
-static void stop(struct trash_purge *purge)
+void trash_purge_deinit(struct trash_purge *purge)
 {
     if (purge->request != NULL) {
         api_client_cancel(purge->client, &purge->request);
@@ -132,8 +130,7 @@ static void stop(struct trash_purge *purge)
         .client = purge->client,
         .reclaim = purge->reclaim,
         .node = purge->node,
-        .data_dir = purge->data_dir,
-        .measurement = purge->measurement};
+        .data_dir = purge->data_dir};
 }
 
 bool trash_purge_step(struct trash_purge *purge, bool has_pressure)
@@ -141,7 +138,7 @@ bool trash_purge_step(struct trash_purge *purge, bool has_pressure)
     uint64_t now_ms = env_now_ms(purge->env);
 
     if (!has_pressure || has_own_disk(purge)) {
-        stop(purge);
+        trash_purge_deinit(purge);
         return false;
     }
     if (purge->wait_until_ms == 0) {
@@ -160,110 +157,4 @@ bool trash_purge_step(struct trash_purge *purge, bool has_pressure)
     return (purge->list_again_ms == 0 ||
                (purge->is_reachable && !reclaim_is_idle(purge->reclaim))) &&
            now_ms < purge->wait_until_ms;
-}
-
-/* -- Size -------------------------------------------------------------------------------------- */
-
-struct trash_measurement {
-    struct trash_purge *purge;
-    struct api_request *request;
-    struct env_worker *worker;
-    struct env_job job;
-    struct arena arena;
-    struct doc paths;
-    uint64_t bytes;
-    bool is_done;
-};
-
-static void run_measurement(struct env_job *job)
-{
-    struct trash_measurement *measurement = LIST_ITEM(job, struct trash_measurement, job);
-
-    for (uint32_t i = 0; i < measurement->paths.count; i++) {
-        char path[VOLUMES_PATH_MAX];
-
-        (void)snprintf(
-            path, sizeof path, "%.*s", TEXT_OF(doc_bytes(&measurement->paths.elements[i])));
-        measurement->bytes += disk_use_measure(path);
-    }
-}
-
-static void on_measured(struct env_job *job)
-{
-    LIST_ITEM(job, struct trash_measurement, job)->is_done = true;
-}
-
-static void on_listed_for_size(void *data, const struct api_outcome *outcome)
-{
-    struct trash_measurement *measurement = data;
-    struct tree tree = {.arena = &measurement->arena};
-    const uint64_t incarnation =
-        lost_volume_read_incarnation(measurement->purge->env, measurement->purge->data_dir);
-    const struct doc *items =
-        outcome->result == ERR_OK ? GET(outcome->doc, ObjectList.items) : NULL;
-
-    measurement->request = NULL;
-    FOR_EACH (item, items) {
-        struct bytes name = GET_TEXT(item, Object.metadata.name);
-
-        if (lost_volume_predates(item, incarnation)) {
-            continue;
-        }
-        tree_append(&tree, &measurement->paths,
-            doc_string(text_format(
-                tree.arena, "%s/persistent/%.*s", measurement->purge->data_dir, TEXT_OF(name))));
-    }
-    env_worker_submit(measurement->worker, &measurement->job);
-}
-
-static void start_measurement(struct trash_purge *purge)
-{
-    struct trash_measurement *measurement = malloc(sizeof *measurement);
-    char target[TARGET_MAX];
-    const struct api_ask ask = {.method = "GET",
-        .target = target,
-        .timeout_ms = REQUEST_MS,
-        .on_answered = on_listed_for_size,
-        .data = measurement};
-
-    CHECK(measurement != NULL);
-    *measurement = (struct trash_measurement){.purge = purge,
-        .job = {.run = run_measurement, .on_done = on_measured},
-        .arena = {.size_max = ARENA_MAX},
-        .paths = doc_array()};
-    purge->measurement = measurement;
-    (void)snprintf(target, sizeof target, "%s%s", TRASH_OF_NODE, purge->node);
-    measurement->is_done = has_own_disk(purge) ||
-                           env_worker_create(purge->env, "trash", &measurement->worker) != ERR_OK ||
-                           api_client_ask(purge->client, &ask, &measurement->request) != ERR_OK;
-}
-
-static void end_measurement(struct trash_purge *purge)
-{
-    if (purge->measurement != NULL) {
-        api_client_cancel(purge->client, &purge->measurement->request);
-        env_worker_destroy(&purge->measurement->worker);
-        arena_deinit(&purge->measurement->arena);
-        free(purge->measurement);
-        purge->measurement = NULL;
-    }
-}
-
-bool trash_purge_measure(struct trash_purge *purge, uint64_t *out_bytes)
-{
-    if (purge->measurement == NULL) {
-        start_measurement(purge);
-    }
-    if (!purge->measurement->is_done) {
-        return false;
-    }
-    *out_bytes = purge->measurement->bytes;
-    end_measurement(purge);
-    return true;
-}
-
-void trash_purge_deinit(struct trash_purge *purge)
-{
-    end_measurement(purge);
-    stop(purge);
 }

@@ -30,17 +30,13 @@ struct trash_purge {
     uint64_t wait_until_ms; /* Evictions wait until then; 0: there is no pressure. */
     uint64_t list_again_ms; /* Not 0: the last list failed or was empty. */
     bool is_reachable;      /* The last list succeeded. */
-    struct trash_measurement *measurement;
 };
+
+/* Abandons the pass. The purge can be used again. */
+void trash_purge_deinit(struct trash_purge *purge);
 
 /* Call this after each measurement of the disk. Returns whether pod evictions should wait, which is
  * for a minute at most. */
 bool trash_purge_step(struct trash_purge *purge, bool has_pressure);
-
-/* Measure how many bytes emptying the trash would free. Call this until it returns true. Only the
- * directories of TrashedVolumes count, and none if no server can be reached. */
-bool trash_purge_measure(struct trash_purge *purge, uint64_t *out_bytes);
-
-void trash_purge_deinit(struct trash_purge *purge);
 
 #endif

@@ -98,7 +98,7 @@ static enum err on_measured(void *data, uint64_t bytes, struct error *error)
                : ERR_OK;
 }
 
-/* A layer that cannot be measured counts as too large, so that nothing is erased for it. */
+/* A layer that cannot be measured counts as too large. */
 uint64_t pull_space_measure(struct pull *pull, int fd)
 {
     struct measurement measurement = {.pull = pull, .size_max = read_space(pull).size};
@@ -118,9 +118,6 @@ void pull_space_give_up(struct pull *pull, uint64_t compressed, uint64_t needed)
     image_lease_deinit(&pull->lease);
     prune(pull, 0);
     space = read_space(pull);
-    if (pull->request->budget != NULL && space.reserved + needed < space.size) {
-        beacon_show(&pull->request->budget->wanted_bytes, space.reserved + needed);
-    }
     (void)error_set(pull->error, ERR_NO_SPACE,
         "%.90s: the download has %" PRIu64 " MiB and needs an estimated %" PRIu64
         " MiB to unpack; %" PRIu64 " MiB are free, of which %" PRIu64 " MiB must stay free",

@@ -117,15 +117,29 @@ TEST(a_large_disk_far_from_its_threshold_admits_pulls_and_keeps_the_trash)
 
     load.disk = (struct host_room){.size = 4000 * GI, .free = 30 * GI};
     load.inodes = (struct host_room){.size = 200000000, .free = 11000000};
-    assert_int_equal(pressure_trash_target(&load), 800 * GI);
+    assert_int_equal(pressure_trash_target(&load), 600 * GI);
     load.thresholds.disk = (struct host_threshold){.is_set = true, .amount = 10 * GI};
     pressure_pull_reserve(&load, &bytes, &inodes);
     assert_in_range(bytes, 10 * GI + 1, 11 * GI);
     assert_in_range(inodes, 10000001, 10100000);
     assert_int_equal(pressure_trash_target(&load), 0);
-    load.disk.free = 14 * GI;
-    assert_int_equal(pressure_trash_target(&load), 20 * GI);
-    load.thresholds.disk.amount = 1;
-    load.disk.free = GI / 2;
-    assert_int_equal(pressure_trash_target(&load), 2 * GI + 1);
+    load.disk.free = 10 * GI;
+    assert_int_equal(pressure_trash_target(&load), 15 * GI);
+    load.thresholds.disk.amount = 0;
+    load.disk.free = 0;
+    assert_int_equal(pressure_trash_target(&load), GI);
+}
+
+TEST(the_space_that_a_pull_may_take_does_not_empty_the_trash)
+{
+    for (int64_t size = GI / 8; size < 10000 * GI; size *= 4) {
+        struct host_load load = {.disk = {.size = size}};
+        uint64_t bytes, inodes;
+
+        pressure_pull_reserve(&load, &bytes, &inodes);
+        load.disk.free = (int64_t)bytes;
+        assert_int_equal(pressure_trash_target(&load), 0);
+        load.disk.free = pressure_threshold(PRESSURE_DISK, &load);
+        assert_true(pressure_trash_target(&load) > bytes);
+    }
 }

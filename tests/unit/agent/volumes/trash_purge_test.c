@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "server/data_dir.h"
 #include "state/level.h"
-#include "support/alloc_fault.h"
 #include "support/rollback_rig.h"
 #include "support/trace_record.h"
 #include "unit/agent/tmpfs_rig.h"
@@ -133,32 +132,15 @@ TEST_WITH(an_empty_trash_is_not_listed_again_at_once, setup_trash, teardown_tras
     assert_oldest_are_deleted(1);
 }
 
-/* Put data into the oldest volume, and measure the trash. */
-static uint64_t measure(void)
-{
-    const char *volume = TEXT("persistent%s", strchr(trashed[0], '/'));
-    uint64_t bytes = 0;
-
-    purge.data_dir = tmpfs_root;
-    assert_int_equal(folder_make(at(volume), &error), ERR_OK);
-    make_file(TEXT("%s/file", volume));
-    if (!trash_purge_measure(&purge, &bytes)) {
-        api_rig_run_for(&rollback_rig.api, CHECK_MS);
-        assert_true(trash_purge_measure(&purge, &bytes));
-    }
-    return bytes;
-}
-
 TEST_WITH(a_trash_on_its_own_disk_frees_nothing, setup_trash, teardown_trash)
 {
-    assert_true(measure() > 0);
+    purge.data_dir = tmpfs_root;
     make_tmpfs("persistent");
-    assert_int_equal(measure(), 0);
     assert_false(step(true));
     assert_oldest_are_deleted(0);
 }
 
-TEST_WITH(restored_volumes_do_not_count_as_free_space, setup_trash, teardown_trash)
+TEST_WITH(restored_volumes_are_not_deleted, setup_trash, teardown_trash)
 {
     const char *number = TEXT("%lld\n", (long long)env_wall_ms(purge.env));
 
@@ -167,7 +149,9 @@ TEST_WITH(restored_volumes_do_not_count_as_free_space, setup_trash, teardown_tra
     assert_int_equal(
         data_dir_write(purge.env, tmpfs_root, DATA_FILE_INCARNATION, bytes_of_string(number), NULL),
         ERR_OK);
-    assert_int_equal(measure(), 0);
+    purge.data_dir = tmpfs_root;
+    (void)step(true);
+    assert_oldest_are_deleted(0);
 }
 
 TEST_WITH(only_failures_are_logged_and_a_failed_listing_only_once, setup_trash, teardown_trash)
@@ -186,19 +170,6 @@ TEST_WITH(only_failures_are_logged_and_a_failed_listing_only_once, setup_trash, 
         (void)step(true);
     }
     assert_int_equal(trace_record_count(&lines, "cannot list"), 1);
-}
-
-TEST_WITH(a_measurement_that_cannot_start_ends_at_once, setup_trash, teardown_trash)
-{
-    /* The first allocation, of the measurement itself, must succeed. */
-    for (long count = 1; count <= 2; count++) {
-        uint64_t bytes = 1;
-
-        alloc_fault_after(count);
-        assert_true(trash_purge_measure(&purge, &bytes));
-        assert_true(alloc_fault_end());
-        assert_int_equal(bytes, 0);
-    }
 }
 
 static void begin_reclaim_round(void)
