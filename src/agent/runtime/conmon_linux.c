@@ -146,7 +146,7 @@ static enum err run_conmon(const struct conmon_container *container, const char 
         "--runtime-arg", runtime_log, "--runtime-arg", "--log-format=json", "--bundle",
         container->bundle, "--container-pidfile", pid_file, "--exit-dir", container->exit_dir,
         "--log-path", log, "--log-level", "error", "--full-attach", "--no-sync-log",
-        "--conmon-pidfile", conmon_file};
+        "--conmon-pidfile", conmon_file, "--persist-dir", container->persist_dir};
     struct command command = {.args = args,
         .env = env,
         .stdio = {-1, -1, -1},

@@ -20,8 +20,9 @@ struct conmon_container {
     const char *runc;   /* Program. */
     const char *root;   /* Where the OCI runtime keeps its state. */
     const char *id;
-    const char *bundle;   /* Folder with config.json; conmon's own files go there, too. */
-    const char *exit_dir; /* The exit code goes to the file EXIT_DIR/ID, by a rename. */
+    const char *bundle;      /* Folder with config.json; conmon's own files go there, too. */
+    const char *exit_dir;    /* The exit code goes to the file EXIT_DIR/ID, by a rename. */
+    const char *persist_dir; /* Before that, it goes to PERSIST_DIR/exit. */
     const char *log_path;
     bool has_stdin;
     bool is_stdin_once;

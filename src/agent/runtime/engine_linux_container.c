@@ -25,6 +25,7 @@
 #include "base/number.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 
 enum {
     START_FAILED_CODE = 128, /* As containerd says it. */
@@ -437,6 +438,17 @@ enum err engine_container_create(struct engine *engine, const struct runtime_con
 
 /* -- Start and signals ------------------------------------------------------------------------- */
 
+/* Where conmon writes the exit code a second time. It is on a tmpfs, which a full disk does not
+ * affect. The copy on disk outlasts a reboot. */
+static enum err persist_dir_of(struct engine *engine, const struct runtime_status *status,
+    char out_path[FOLDER_PATH_MAX], struct error *error)
+{
+    char name[FOLDER_PATH_MAX];
+
+    TRY(folder_path(name, error, "configs/%s", status->id));
+    return engine_sandbox_path(engine, status->pod_uid, name, out_path, error);
+}
+
 static void set_conmon(struct engine *engine, const struct runtime_record *record,
     const char *bundle, struct conmon_container *out)
 {
@@ -469,7 +481,7 @@ static enum err run(struct engine *engine, struct runtime_record *record, struct
     struct conmon_container conmon;
     AUTO(arena_deinit) struct arena arena = {0};
     struct runtime_sandbox sandbox;
-    char bundle[FOLDER_PATH_MAX];
+    char bundle[FOLDER_PATH_MAX], persist_dir[FOLDER_PATH_MAX];
     enum err err = engine_container_path(engine, status->id, NULL, bundle, error);
 
     arena_init(&arena, RUNTIME_RECORD_SIZE_MAX * 4);
@@ -485,7 +497,11 @@ static enum err run(struct engine *engine, struct runtime_record *record, struct
     if (err != ERR_OK) {
         return err;
     }
+    TRY(persist_dir_of(engine, status, persist_dir, error));
+    TRY(folder_remove(persist_dir, error)); /* An interrupted start leaves an exit code. */
+    TRY(folder_make(persist_dir, error));
     set_conmon(engine, record, bundle, &conmon);
+    conmon.persist_dir = persist_dir;
     err = conmon_create(&conmon, &status->pid, error);
     if (err != ERR_OK) {
         return err;
@@ -555,7 +571,7 @@ enum err engine_container_kill(
 /* -- Ends -------------------------------------------------------------------------------------- */
 
 /* The exit file's content and time. False where there is none yet. */
-static bool read_exit(struct engine *engine, const char *id, int *out_code, uint64_t *out_ms)
+static bool read_exit(const char *dir, const char *name, int *out_code, uint64_t *out_ms)
 {
     AUTO(buffer_deinit) struct buffer text = {0};
     char path[FOLDER_PATH_MAX];
@@ -564,7 +580,7 @@ static bool read_exit(struct engine *engine, const char *id, int *out_code, uint
     uint64_t code;
 
     buffer_init(&text, 64);
-    if (folder_path(path, &ignored, "%s/%s", engine->exit_dir, id) != ERR_OK ||
+    if (folder_path(path, &ignored, "%s/%s", dir, name) != ERR_OK ||
         folder_read(path, &text, &ignored) != ERR_OK || stat(path, &status) != 0) {
         return false;
     }
@@ -580,14 +596,16 @@ static void take_down_end(struct engine *engine, struct runtime_record *record)
 {
     struct runtime_status *status = &record->status;
     char group[CGROUP_PATH_MAX];
-    char bundle[FOLDER_PATH_MAX];
+    char bundle[FOLDER_PATH_MAX], persist_dir[FOLDER_PATH_MAX];
     struct error ignored;
 
-    if (!read_exit(engine, status->id, &status->exit_code, &status->finished_ms)) {
+    if (!read_exit(engine->exit_dir, status->id, &status->exit_code, &status->finished_ms)) {
         if (engine_container_path(engine, status->id, NULL, bundle, &ignored) == ERR_OK) {
             conmon_await_end(bundle);
         }
-        if (!read_exit(engine, status->id, &status->exit_code, &status->finished_ms)) {
+        if (!read_exit(engine->exit_dir, status->id, &status->exit_code, &status->finished_ms) &&
+            (persist_dir_of(engine, status, persist_dir, &ignored) != ERR_OK ||
+                !read_exit(persist_dir, "exit", &status->exit_code, &status->finished_ms))) {
             status->exit_code = LOST_CODE;
             status->finished_ms = env_wall_ms(engine->env);
         }
@@ -680,6 +698,10 @@ enum err engine_drop_container(struct engine *engine, const char *id, struct err
     if (err == ERR_OK && is_known) {
         cgroup_path(engine->cgroup, record.status.pod_uid, id, group);
         err = cgroup_remove(engine->cgroup, group, error);
+    }
+    if (err == ERR_OK && is_known &&
+        persist_dir_of(engine, &record.status, path, &ignored) == ERR_OK) {
+        err = folder_remove(path, error);
     }
     if (err == ERR_OK) {
         err = engine_unmount_images(engine, id, error);

@@ -49,6 +49,7 @@ static void what_the_runtime_says_is_passed_on(void **cmocka_state)
         .id = strrchr(dir, '/') + 1,
         .bundle = dir,
         .exit_dir = dir,
+        .persist_dir = dir,
         .log_path = log};
     struct error error = {0};
     int pid;

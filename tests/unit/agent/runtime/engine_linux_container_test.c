@@ -102,6 +102,26 @@ static void containers_may_share_their_processes(void **cmocka_state)
     assert_int_equal(runtime_rig_count_traces(rig), 0);
 }
 
+static void an_exit_code_is_kept_on_a_full_disk(void **cmocka_state)
+{
+    static const char script[] = "trap 'exit 0' TERM; echo ready; sleep 1000 & wait";
+    AUTO(buffer_deinit) struct buffer text = {.size_max = TEXT_MAX};
+    struct runtime_rig *rig = *cmocka_state;
+    char path[400];
+    int exits = rig->exits;
+
+    assert_int_equal(runtime_rig_sandbox(rig, &pod), ERR_OK);
+    assert_int_equal(RUN(rig, "job", "/bin/sh", "-c", script), ERR_OK);
+    runtime_rig_await_output(rig, "job", " ready\n", &text);
+    (void)snprintf(path, sizeof path, "%s/runtime/exits", rig->data);
+    assert_int_equal(mount("full", path, "tmpfs", 0, "nr_inodes=1"), 0);
+    assert_int_equal(runtime_rig_kill(rig, rig->id, SIGTERM), ERR_OK);
+    posix_world_run_until(&rig->world, &rig->exits, exits + 1);
+    assert_int_equal(umount2(path, MNT_DETACH), 0);
+    assert_int_equal(rig->exited.exit_code, 0);
+    assert_int_equal(runtime_rig_remove_sandbox(rig, pod.pod_uid), ERR_OK);
+}
+
 /* Perl is on every Debian, and can make any system call. */
 static void a_confined_container_makes_no_namespaces(void **cmocka_state)
 {
@@ -401,6 +421,7 @@ static void a_command_with_a_terminal_that_cannot_start_leaks_nothing(void **cmo
 static int run(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(containers_may_share_their_processes),
+        cmocka_unit_test(an_exit_code_is_kept_on_a_full_disk),
         cmocka_unit_test(a_confined_container_makes_no_namespaces),
         cmocka_unit_test(a_volume_keeps_the_options_of_the_hosts_mount),
         cmocka_unit_test(folders_that_the_image_declares_as_volumes_can_be_written),
