@@ -144,10 +144,11 @@ struct child_observer agent_children_observer(struct agent *agent);
 MUST_USE enum err agent_devices_create(struct agent *agent);
 
 /* Start enforcing NetworkPolicies if the node's pods and sandboxes are known. Call this before any
- * sandbox is started. The other two are callbacks whose `data` is the agent. */
+ * sandbox is started. The others are callbacks whose `data` is the agent. */
 void agent_isolation_begin(struct agent *agent);
 void agent_isolation_take_addresses(
     void *data, const char *pod_uid, const struct network_status *status);
+void agent_isolation_take_source_check(void *data, const struct error *failure);
 void agent_isolation_wake_pod(void *data, struct bytes pod_uid);
 
 /* Watch which namespaces are exempt from the check of source addresses. ERR_NO_MEMORY. */

@@ -33,6 +33,15 @@ void agent_isolation_take_addresses(
     }
 }
 
+void agent_isolation_take_source_check(void *data, const struct error *failure)
+{
+    const struct agent *agent = data;
+
+    if (agent->shared.isolation != NULL) {
+        pod_isolation_take_source_check(agent->shared.isolation, failure);
+    }
+}
+
 void agent_isolation_wake_pod(void *data, struct bytes pod_uid)
 {
     struct pod_worker *worker = map_get(&((struct agent *)data)->workers, pod_uid);

@@ -133,5 +133,5 @@ void agent_routes_update(struct agent *agent)
 struct network_hooks agent_routes_hooks(struct agent *agent)
 {
     return (struct network_hooks){on_rules_changed, on_reachability_changed, on_repair_failed,
-        agent, agent_isolation_take_addresses};
+        agent, agent_isolation_take_addresses, agent_isolation_take_source_check};
 }

@@ -26,8 +26,10 @@ string(JOIN "|" separate ${counting} "/(unpack_linux|dns_holder_linux|up_host_li
     "^agent/confinement/child(_service)?_linux$"
     "^(security/jwt_faults|agent/network/conntrack_linux|agent/volumes/volume_disk_linux_race)$"
     "^(agent/runtime/watch_linux|agent/shutdown/node_shutdown|base/compression|log/desk)$"
+    "^agent/network/bridge_linux_port$"
     "^server/(history/snapshot_writer_host|repair/backup_rebuilder)$")
 # The functions that such a test replaces with WRAP().
+set(wraps_agent/network/bridge_linux_port rtnetlink_set_filter)
 set(wraps_controllers/roster_growth
     object_map_get object_map_next object_doc_of reactor_touch reconcile_run)
 set(wraps_log/desk hello_encode)

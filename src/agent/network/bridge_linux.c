@@ -42,6 +42,7 @@ struct call {
     enum call_kind kind;
     enum call_step step;
     struct error error;
+    struct error unchecked;    /* A copy of bridge.unchecked after pod_start(). */
     char text[64];             /* podCIDR, or a uid. */
     struct pod_record *record; /* Of the pod to start. */
     struct cni_pod names;
@@ -103,6 +104,7 @@ static void run_start(struct call *call)
     }
     if (call->error.code == ERR_OK) {
         call->error.code = remember(call, bridge_pod_find(bridge, call->text));
+        call->unchecked = bridge->unchecked;
     }
 }
 
@@ -212,6 +214,9 @@ static void report_addresses(const struct call *call, const struct network_statu
 {
     const struct network_hooks *hooks = &call->bridge->network.hooks;
 
+    if (status != NULL && hooks->on_sources_checked != NULL) {
+        hooks->on_sources_checked(hooks->data, &call->unchecked);
+    }
     if (hooks->on_addresses_changed != NULL) {
         hooks->on_addresses_changed(hooks->data, call->text, status);
     }

@@ -149,6 +149,16 @@ static enum err attach(const struct bridge *bridge, struct rtnetlink *rtnetlink,
         bytes_of(filter.code, filter.length * sizeof filter.code[0]), replaces, error);
 }
 
+static bool has_unchecked_pod(const struct bridge *bridge)
+{
+    for (struct list *link = bridge->pods.next; link != &bridge->pods; link = link->next) {
+        if (LIST_ITEM(link, struct pod_record, link)->is_unchecked) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err bridge_source_check(struct bridge *bridge, struct rtnetlink *rtnetlink,
     struct pod_record *record, const struct rtnetlink_link *port, struct error *error)
 {
@@ -157,7 +167,7 @@ enum err bridge_source_check(struct bridge *bridge, struct rtnetlink *rtnetlink,
     enum err err;
 
     /* A running pod may route for others, so it stays as it is until that is known. */
-    if (port->is_up && (!is_decided || bridge->unchecked.code != ERR_OK)) {
+    if (port->is_up && !is_decided) {
         return ERR_OK;
     }
     if (is_decided && is_exempt(bridge, record)) {
@@ -167,12 +177,16 @@ enum err bridge_source_check(struct bridge *bridge, struct rtnetlink *rtnetlink,
         record->has_current_filter = err == ERR_OK;
     }
     if (err == ERR_OK) {
-        bridge->unchecked = (struct error){0};
+        record->is_unchecked = false;
+        if (bridge->unchecked.code != ERR_OK && !has_unchecked_pod(bridge)) {
+            bridge->unchecked = (struct error){0};
+        }
         return ERR_OK;
     }
     /* The kernel reports a missing module and a missing link alike. */
     if ((err == ERR_NOT_FOUND || err == ERR_UNSUPPORTED) &&
         rtnetlink_find(rtnetlink, port->name, &(uint32_t){0}, error) == ERR_OK) {
+        record->is_unchecked = true;
         (void)error_set(&bridge->unchecked, err,
             "pods' source addresses are not checked, which needs the kernel modules sch_ingress "
             "and cls_bpf: %s",

@@ -93,6 +93,9 @@ static void report_unchecked(struct bridge_repair *repair)
             hooks->on_repair_failed(hooks->data, repair->unchecked.text);
         }
     }
+    if (repair->soon != NULL && hooks->on_sources_checked != NULL) {
+        hooks->on_sources_checked(hooks->data, &repair->unchecked);
+    }
     repair->has_reported_unchecked = is_unchecked;
 }
 

@@ -91,6 +91,9 @@ struct network_hooks {
     /* A pod_start() has succeeded, or a pod_stop() if `status` is NULL. Precedes its callback. */
     void (*on_addresses_changed)(
         void *data, const char *pod_uid, const struct network_status *status);
+    /* Why some pod can send from any address although it is not exempt; the code is ERR_OK if none
+     * can. Precedes on_addresses_changed() for such a pod, and may repeat itself. */
+    void (*on_sources_checked)(void *data, const struct error *failure);
 };
 
 typedef void (*network_done_fn)(void *data, const struct error *error);

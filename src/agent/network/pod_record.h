@@ -36,6 +36,7 @@ struct pod_record {
     bool has_user_namespace; /* As of network_pod; not stored. */
     char namespace[64];      /* Not stored; empty until pod_start() is called. */
     bool has_current_filter; /* This process has written its source filter; not stored. */
+    bool is_unchecked;       /* The kernel has no support for that filter; not stored. */
     size_t ports_count;
     struct pod_record_port ports[]; /* ports_count of them. */
 };

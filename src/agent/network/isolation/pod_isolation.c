@@ -47,7 +47,7 @@ struct pod_isolation {
     struct map sandboxes; /* By pod UID. */
     struct arena arena;
     struct doc deny_unknown;
-    struct error cleaning_error;
+    struct error cleaning_error, source_error;
     bool knows_sandboxes, denies_unknown, is_cleaning;
 };
 
@@ -220,7 +220,7 @@ static void advance(struct pod_isolation *isolation, struct sandbox *sandbox, st
         set_ready(isolation, sandbox);
         return;
     }
-    if (find_uncommitted(isolation, sandbox) != NULL) {
+    if (isolation->source_error.code != ERR_OK || find_uncommitted(isolation, sandbox) != NULL) {
         return;
     }
     if (!sandbox->is_new) {
@@ -406,6 +406,14 @@ void pod_isolation_take_addresses(
     pod_isolation_wake(isolation);
 }
 
+void pod_isolation_take_source_check(struct pod_isolation *isolation, const struct error *failure)
+{
+    if (failure->code != isolation->source_error.code) {
+        isolation->source_error = *failure;
+        pod_isolation_wake(isolation);
+    }
+}
+
 void pod_isolation_begin(struct pod_isolation *isolation)
 {
     isolation->knows_sandboxes = true;
@@ -441,6 +449,9 @@ const char *pod_isolation_wait_reason(const struct pod_isolation *isolation, con
     }
     if (sandbox->phase == READING) {
         return "the node is reading policies and their peers from the API";
+    }
+    if (isolation->source_error.code != ERR_OK) {
+        return isolation->source_error.text;
     }
     table = find_uncommitted(isolation, sandbox);
     if (table != NULL) {

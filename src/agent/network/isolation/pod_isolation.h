@@ -10,7 +10,8 @@
  *   READING ──▶ COMMITTING ──▶ CLEANING ──▶ READY
  *
  *   READING     the node has yet to see all policies that are older than the pod (policy_barrier.h)
- *   COMMITTING  the kernel has yet to commit the rules for the pod's addresses
+ *   COMMITTING  the kernel has yet to commit the rules for the pod's addresses, or cannot check
+ *               source addresses
  *   CLEANING    conntrack entries from before the rules, which would bypass them, are being deleted
  *
  * Without any policy, READY follows READING. An adopted sandbox skips CLEANING, and so keeps its
@@ -59,6 +60,9 @@ void pod_isolation_take_pod(
 /* The sandbox has these addresses, or has released its addresses if `status` is NULL. */
 void pod_isolation_take_addresses(
     struct pod_isolation *isolation, const char *pod_uid, const struct network_status *status);
+
+/* As in struct network_hooks. A pod that can forge its address can pass any policy. */
+void pod_isolation_take_source_check(struct pod_isolation *isolation, const struct error *failure);
 
 /* Call once the node's Pods and its existing sandboxes have been passed. */
 void pod_isolation_begin(struct pod_isolation *isolation);

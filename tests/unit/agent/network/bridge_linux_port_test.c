@@ -9,7 +9,9 @@
 
 #include "agent/network/bridge_linux_impl.h"
 #include "agent/network/nftables_linux.h"
+#include "base/beacon.h"
 #include "support/bridge_rig.h"
+#include "support/unit/wrap.h"
 #include "unit/unit.h"
 
 #define FILTERS "/proc/sys/net/bridge/bridge-nf-call-iptables"
@@ -140,4 +142,42 @@ TEST_WITH(rules_close_the_link_local_path_of_ipv6_pods, bridge_rig_set_up, bridg
     assert_int_equal(nftables_run("delete table ip6 reckon", &rig->error), ERR_OK);
     assert_true(reaches_link_local(rig, port, 300));
     close(listener);
+}
+
+/* Stands in for a kernel without cls_bpf. */
+static struct beacon lacks_module;
+static struct error source_failure;
+static int recoveries;
+
+WRAP(enum err, rtnetlink_set_filter, struct rtnetlink *rtnetlink, uint32_t index,
+    struct bytes program, bool replaces, struct error *error)
+{
+    return beacon_see(&lacks_module) != 0
+               ? error_set(error, ERR_NOT_FOUND, "no such classifier")
+               : __real_rtnetlink_set_filter(rtnetlink, index, program, replaces, error);
+}
+
+static void on_sources_checked(void *data, const struct error *failure)
+{
+    (void)data;
+    recoveries += source_failure.code != ERR_OK && failure->code == ERR_OK;
+    source_failure = *failure;
+}
+
+TEST_WITH(unchecked_sources_are_reported_until_every_pod_has_its_filter, bridge_rig_set_up,
+    bridge_rig_tear_down)
+{
+    struct bridge_rig *rig = *cmocka_state;
+
+    rig->network->hooks.on_sources_checked = on_sources_checked;
+    bridge_rig_configure(rig, "10.244.1.0/24");
+    beacon_show(&lacks_module, 1);
+    bridge_rig_start(rig, uids[0], NULL);
+    assert_non_null(strstr(source_failure.text, "cls_bpf"));
+    beacon_show(&lacks_module, 0);
+    bridge_rig_start(rig, uids[1], NULL);
+    assert_int_equal(recoveries, 0);
+    /* Once the exemptions are known, a repair adds the filter to the running pod. */
+    rig->network->ops->exempt(rig->network, &(struct buffer){0});
+    posix_world_run_until(&rig->world, &recoveries, 1);
 }

@@ -76,11 +76,28 @@ RIG_TEST(a_new_sandbox_waits_for_the_policies_the_rules_and_conntrack)
     RIG_RUN_UNTIL(rig, is_ready(rig, "a"));
 }
 
+RIG_TEST(a_pod_that_no_policy_selects_waits_until_source_addresses_are_checked)
+{
+    struct isolation_rig *rig = start(cmocka_state, true);
+
+    pod_isolation_take_source_check(
+        rig->isolation, &(struct error){.code = ERR_UNSUPPORTED, .text = "no cls_bpf"});
+    add_sandbox(rig, "a", ADDRESS, POD("a", "open", "Pending"));
+    add_sandbox(rig, "b", "10.244.1.6", POD("b", "closed", "Pending"));
+    pod_isolation_begin(rig->isolation);
+    RIG_RUN_UNTIL(rig, isolation_rig_wrote(rig, "10.244.1.6 : drop"));
+    posix_world_run_for(&rig->api.world, 100);
+    assert_true(waits_for(rig, "no cls_bpf"));
+    pod_isolation_take_source_check(rig->isolation, &(struct error){0});
+    RIG_RUN_UNTIL(rig, is_ready(rig, "a"));
+}
+
 RIG_TEST(without_a_policy_no_pod_waits_for_nftables)
 {
     struct isolation_rig *rig = start(cmocka_state, false);
 
     rig->paper->error.code = ERR_IO;
+    pod_isolation_take_source_check(rig->isolation, &(struct error){.code = ERR_UNSUPPORTED});
     add_sandbox(rig, "a", ADDRESS, POD("a", "closed", "Pending"));
     add_sandbox(rig, "b", "10.244.1.6", NULL);
     pod_isolation_begin(rig->isolation);
