@@ -40,7 +40,7 @@ class Scenario:
         self.node, = cluster.add(SmallAgent)
         self.store = self.node.machine.path(lab.AGENT_DATA + "/images")
         self.base_image = self.push("base")
-        self.start("bystander", self.base_image, "exec sleep 9999")
+        self.start("bystander", self.base_image, "fallocate -l 65536 /v/data; exec sleep 9999")
         self.await_phase("bystander", "Running")
         self.baseline, self.first_images = self.free(), self.image_names()
 
@@ -118,10 +118,13 @@ class Scenario:
         self.complete(name, self.base_image,
                       "until fallocate -l %d /v/data; do sleep 1; done" % size, volume)
 
-    def fill_trash(self, name, size):
+    def claim(self, name, size):
         self.cluster.api.ask("POST", CLAIMS, {"metadata": {"name": name}, "spec": {
             "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": str(size)}}}})
-        self.write(name, size, {"persistentVolumeClaim": {"claimName": name}})
+        return {"persistentVolumeClaim": {"claimName": name}}
+
+    def fill_trash(self, name, size):
+        self.write(name, size, self.claim(name, size))
         self.cluster.api.ask("DELETE", "%s/%s" % (CLAIMS, name))
 
     def restart(self):
@@ -200,12 +203,35 @@ class Scenario:
                    "exec sleep 9999" % (self.baseline - 8 * MIB))
         self.await_phase("hog", "Failed")
         expect(self.image_names() == self.first_images, "unused images went before the pod")
-        expect(not any(self.store.parent.glob("persistent/pvc-*")), "so did the trash")
+        expect(len(list(self.store.parent.glob("persistent/pvc-*"))) == 1, "so did the trash")
         self.delete("stalled")
         wait_for("the disk is at its baseline", lambda: self.free() > self.baseline - MIB)
         status = self.cluster.status("bystander")
         expect(status["phase"] == "Running" and not status["containerStatuses"][0]["restartCount"],
                "the bystander is undisturbed: %s" % status)
+
+    def start_overrun(self):
+        """A node under pressure admits no pod, so this one starts early and waits."""
+        self.baseline -= 2 * MIB
+        self.start("overrun", self.base_image,
+                   "fallocate -l 2097152 /v/first; until [ -e /v/go ]; do sleep 1; done; "
+                   "fallocate -l %d /v/data; exec sleep 9999" % (self.baseline - 8 * MIB),
+                   self.claim("overrun", MIB))
+        self.await_phase("overrun", "Running")
+
+    def check_an_exceeded_claim_goes_first(self):
+        for name in "hog", "overrun":
+            wait_for("the owner of a large volume is told", lambda name=name: any(
+                one["reason"] == "DiskUsage" for one in self.events(name)))
+        expect("hog" not in str(self.events(self.node.name)), "the Node's events name no pod")
+        expect(self.cluster.status("overrun")["phase"] == "Running", "the hog had more excess")
+        directory, = self.store.parent.glob("persistent/pvc-*")
+        (directory / "go").touch()
+        failed = wait_for("a pod is evicted", lambda: {
+            one["metadata"]["name"]: one["status"]["message"]
+            for one in self.cluster.api.get(nodes.PODS)["items"]
+            if one["status"]["phase"] == "Failed" and one["metadata"]["name"] != "hog"})
+        expect("more than their claims" in failed.get("overrun", ""), "it is first: %s" % failed)
 
 
 def main():
@@ -223,7 +249,9 @@ def main():
             scenario.start_stalled_pull("stalled")
             for number in range(options.rounds):
                 scenario.run_round(number, rng)
+            scenario.start_overrun()
             scenario.check_eviction_comes_last()
+            scenario.check_an_exceeded_claim_goes_first()
         except SystemExit:
             print(scenario.node.log()[-6000:])
             raise

@@ -88,6 +88,9 @@ static void measure_pods(struct eviction_manager *eviction_manager, enum pressur
                 eviction_manager->options.data, &cursor)) != NULL) {
         pod_worker_weigh(worker, kind, eviction_manager->is_of_inodes);
     }
+    if (kind == PRESSURE_DISK && !eviction_manager->is_of_inodes) {
+        eviction_manager_measure_volumes(eviction_manager);
+    }
     eviction_manager->kind = kind;
     eviction_manager->measured_ms = env_now_ms(eviction_manager->options.env);
 }
@@ -102,7 +105,8 @@ static void choose(struct eviction_manager *eviction_manager)
     struct pod_worker *worker;
     uint32_t cursor = 0;
     size_t count = 0;
-    bool is_waiting = false;
+    bool is_waiting = eviction_manager->kind == PRESSURE_DISK && !eviction_manager->is_of_inodes &&
+                      eviction_manager_is_measuring_volumes(eviction_manager);
     int chosen = -1;
 
     while (pods != NULL && workers != NULL && count < PODS_MAX &&
@@ -112,7 +116,10 @@ static void choose(struct eviction_manager *eviction_manager)
 
         if (use != NULL) {
             workers[count] = worker;
-            pods[count++] = (struct eviction_rank_pod){.spec = pod_worker_spec(worker), .use = use};
+            pods[count++] = (struct eviction_rank_pod){.spec = pod_worker_spec(worker),
+                .use = use,
+                .claim_excess =
+                    eviction_manager_claim_excess(eviction_manager, pod_worker_spec(worker)->pod)};
         } else {
             is_waiting = is_waiting || pod_worker_life(worker)->stage == POD_RUNNING;
         }
@@ -122,6 +129,9 @@ static void choose(struct eviction_manager *eviction_manager)
                      ? eviction_rank_choose_by_inodes(pods, count)
                      : eviction_rank_choose(eviction_manager->kind, pods, count);
         eviction_manager->measured_ms = 0;
+        if (!eviction_manager_is_measuring_volumes(eviction_manager)) {
+            eviction_manager_end_report(eviction_manager); /* The next choice needs new figures. */
+        }
     }
     if (chosen >= 0) {
         struct host_load load = load_for(eviction_manager, eviction_manager->kind);

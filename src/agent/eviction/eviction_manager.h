@@ -37,7 +37,7 @@ struct eviction_manager_options {
     void (*on_pressure_changed)(void *data);
     struct trash_purge *trash; /* May be NULL. */
     struct api_client *client;
-    const char *data_dir; /* NULL: no event names the largest volumes. */
+    const char *data_dir; /* NULL: the local volumes are not measured. */
     void *data;
 };
 

@@ -28,7 +28,7 @@ struct eviction_manager {
     struct env_timer *timer;
     struct host_load load;
     struct disk_reclaimer disk;
-    struct volume_report *report; /* NULL unless the volumes are being measured. */
+    struct volume_report *report; /* The last measurement of the volumes, or NULL. */
     uint64_t next_report_ms;
     uint64_t measured_ms; /* When measuring the pods began, or 0. */
     uint64_t evictions[PRESSURE_KINDS];
@@ -48,6 +48,14 @@ void eviction_manager_reclaim_disk(struct eviction_manager *eviction_manager);
 
 /* Call this after each update of the pressure. */
 void eviction_manager_report_volumes(struct eviction_manager *eviction_manager);
+
+/* Start to measure the volumes, unless that is under way or was just done. */
+void eviction_manager_measure_volumes(struct eviction_manager *eviction_manager);
+bool eviction_manager_is_measuring_volumes(const struct eviction_manager *eviction_manager);
+
+/* By how many bytes the pod's local volumes exceeded their claims. 0 during a measurement. */
+uint64_t eviction_manager_claim_excess(
+    const struct eviction_manager *eviction_manager, const struct doc *pod);
 
 /* Abandon the report, if one is being made. */
 void eviction_manager_end_report(struct eviction_manager *eviction_manager);

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names the largest volumes in an event while the disk is short. No eviction frees a claim. */
+/* Measures the largest volumes while the disk is short, for events and for the ranking of pods. */
 #include "agent/eviction/eviction_manager_impl.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "agent/eviction/largest_volumes_linux.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "base/trace.h"
 
-enum { REPEAT_MS = 600000, REQUEST_MS = 5000 };
+enum { REPEAT_MS = 600000, REQUEST_MS = 5000, FRESH_MS = 30000 };
 
 struct volume_report {
     struct eviction_manager *eviction_manager;
@@ -19,8 +21,28 @@ struct volume_report {
     struct api_request *request;
     struct largest_volumes volumes;
     size_t next; /* The volume whose claim is being asked for. */
-    bool is_done;
+    bool is_for_events, is_done;
+    uint64_t done_ms;
 };
+
+/* The event is in the owner's namespace, because others must not learn its names. */
+static void tell_owner(
+    const struct eviction_manager_options *options, const struct largest_volume *volume)
+{
+    const bool is_claim = volume->pod_uid[0] == '\0';
+    struct event_about about = {.kind = is_claim ? "PersistentVolumeClaim" : "Pod",
+        .name = bytes_of_string(volume->owner),
+        .uid = bytes_of_string(is_claim ? volume->claim_uid : volume->pod_uid)};
+    char text[LARGEST_VOLUMES_TEXT_SIZE];
+
+    if (volume->owner[0] != '\0' && text_next(&about.name, '/', &about.namespace)) {
+        (void)snprintf(text, sizeof text,
+            "The disk of node %s is almost full, and volume %s is among its largest (%" PRIu64
+            " MiB, %" PRIu64 " inodes)",
+            options->node, volume->name, volume->bytes >> 20, volume->files);
+        event_recorder_tell(options->recorder, &about, true, "DiskUsage", bytes_of_string(text));
+    }
+}
 
 static void record(struct volume_report *report)
 {
@@ -32,9 +54,12 @@ static void record(struct volume_report *report)
         largest_volumes_name_pod(&report->volumes, pod_worker_spec(worker)->pod);
     }
     largest_volumes_describe(&report->volumes, text);
-    eviction_manager_record(
-        report->eviction_manager, true, "DiskUsage", "The disk is almost full; %s", text);
-    report->is_done = true;
+    trace(TRACE_WARNING, "agent", "the disk is almost full; %s", text);
+    eviction_manager_record(report->eviction_manager, true, "DiskUsage",
+        "The disk is almost full; \"reckon doctor\" on the node names the largest volumes");
+    for (size_t i = 0; i < report->volumes.count && i < LARGEST_VOLUMES_NAMED; i++) {
+        tell_owner(options, &report->volumes.items[i]);
+    }
 }
 
 static void ask_next(struct volume_report *report);
@@ -46,6 +71,10 @@ static void on_answered(void *data, const struct api_outcome *outcome)
     report->request = NULL;
     largest_volumes_name_claim(
         &report->volumes.items[report->next++], outcome->result == ERR_OK ? outcome->doc : NULL);
+    if (outcome->result != ERR_OK && outcome->result != ERR_NOT_FOUND &&
+        outcome->result != ERR_FORBIDDEN) {
+        report->next = report->volumes.count; /* Evictions must not wait for an absent API. */
+    }
     ask_next(report);
 }
 
@@ -67,7 +96,11 @@ static void ask_next(struct volume_report *report)
             return;
         }
     }
-    record(report);
+    report->is_done = true;
+    report->done_ms = env_now_ms(report->eviction_manager->options.env);
+    if (report->is_for_events) {
+        record(report);
+    }
 }
 
 static void measure(struct env_job *job)
@@ -87,13 +120,15 @@ static void on_measured(struct env_job *job)
     }
 }
 
-static void start(struct eviction_manager *eviction_manager)
+static void start(struct eviction_manager *eviction_manager, bool is_for_events)
 {
-    struct volume_report *report = malloc(sizeof *report);
+    struct volume_report *report = calloc(1, sizeof *report);
 
     CHECK(report != NULL);
-    *report = (struct volume_report){
-        .eviction_manager = eviction_manager, .job = {.run = measure, .on_done = on_measured}};
+    eviction_manager_end_report(eviction_manager);
+    report->eviction_manager = eviction_manager;
+    report->job = (struct env_job){.run = measure, .on_done = on_measured};
+    report->is_for_events = is_for_events;
     if (env_worker_create(eviction_manager->options.env, "disk-usage", &report->worker) != ERR_OK) {
         trace(TRACE_WARNING, "agent", "cannot measure the volumes: out of threads");
         free(report);
@@ -107,17 +142,39 @@ void eviction_manager_report_volumes(struct eviction_manager *eviction_manager)
 {
     const uint64_t now_ms = env_now_ms(eviction_manager->options.env);
 
-    if (eviction_manager->report != NULL && eviction_manager->report->is_done) {
-        eviction_manager_end_report(eviction_manager);
-    }
     if (!eviction_manager->options.pressure->is_short[PRESSURE_DISK]) {
         eviction_manager->next_report_ms = 0;
-    } else if (eviction_manager->disk.is_exhausted && eviction_manager->report == NULL &&
+    } else if (eviction_manager->disk.is_exhausted &&
+               !eviction_manager_is_measuring_volumes(eviction_manager) &&
                eviction_manager->options.data_dir != NULL &&
                now_ms >= eviction_manager->next_report_ms) {
         eviction_manager->next_report_ms = now_ms + REPEAT_MS;
-        start(eviction_manager);
+        start(eviction_manager, true);
     }
+}
+
+void eviction_manager_measure_volumes(struct eviction_manager *eviction_manager)
+{
+    const struct volume_report *report = eviction_manager->report;
+
+    if (eviction_manager->options.data_dir != NULL &&
+        (report == NULL || (report->is_done && env_now_ms(eviction_manager->options.env) >=
+                                                   report->done_ms + FRESH_MS))) {
+        start(eviction_manager, false);
+    }
+}
+
+bool eviction_manager_is_measuring_volumes(const struct eviction_manager *eviction_manager)
+{
+    return eviction_manager->report != NULL && !eviction_manager->report->is_done;
+}
+
+uint64_t eviction_manager_claim_excess(
+    const struct eviction_manager *eviction_manager, const struct doc *pod)
+{
+    const struct volume_report *report = eviction_manager->report;
+
+    return report != NULL && report->is_done ? largest_volumes_excess(&report->volumes, pod) : 0;
 }
 
 void eviction_manager_end_report(struct eviction_manager *eviction_manager)

@@ -45,7 +45,7 @@ static int64_t excess_of(enum pressure_kind kind, const struct eviction_rank_pod
 {
     struct pod_resources request =
         pod_resources_of_pod(GET(pod->spec->pod, Pod.spec), "requests", resources[kind]);
-    int64_t amount = 0;
+    int64_t amount = kind == PRESSURE_DISK ? (int64_t)pod->claim_excess : 0;
 
     for (uint32_t i = 0; i < pod->spec->count; i++) {
         amount += amount_of(kind, &pod->use->containers[i]);
@@ -138,6 +138,11 @@ void eviction_rank_describe(enum pressure_kind kind, const struct host_load *loa
         write_amount(is_bytes, is_of_files ? pressure_threshold_files(load) : threshold, texts[0]),
         write_amount(is_bytes, is_of_files ? load->inodes.free : rooms[kind]->free, texts[1]));
 
+    if (kind == PRESSURE_DISK && is_bytes && pod->claim_excess > 0) {
+        size += snprintf(out_message + size, (size_t)(POD_MESSAGE_MAX - size),
+            "Its local volumes were using %s more than their claims. ",
+            write_amount(true, (int64_t)pod->claim_excess, texts[0]));
+    }
     for (uint32_t i = 0; i < pod->spec->count && is_bytes; i++) {
         const struct pod_spec_container *container = &pod->spec->containers[i];
         struct quantity request = {0};

@@ -15,6 +15,7 @@
 struct eviction_rank_pod {
     const struct pod_spec *spec;
     const struct pod_use *use; /* Its measured usage. */
+    uint64_t claim_excess; /* The bytes of its local volumes beyond their claims count as usage. */
 };
 
 /*

@@ -8,6 +8,7 @@
 #include "agent/host/disk_use_linux.h"
 #include "agent/images/folder_linux.h"
 #include "agent/volumes/volume_disk_linux.h"
+#include "agent/volumes/volume_plan.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 
@@ -103,11 +104,18 @@ void largest_volumes_measure(
 void largest_volumes_name_claim(struct largest_volume *volume, const struct doc *persistent_volume)
 {
     const struct doc *claim = GET(persistent_volume, PersistentVolume.spec.claimRef);
+    const int64_t capacity = volume_storage(GET(persistent_volume, PersistentVolume.spec.capacity));
 
+    if (TEXT_IS(persistent_volume, PersistentVolume.status.phase, "Bound") &&
+        volume->bytes > (uint64_t)capacity) {
+        volume->excess = volume->bytes - (uint64_t)capacity;
+    }
     if (HAS(claim, ObjectReference.name)) {
         (void)snprintf(volume->owner, sizeof volume->owner, "%.*s/%.*s",
             TEXT_OF(GET_TEXT(claim, ObjectReference.namespace)),
             TEXT_OF(GET_TEXT(claim, ObjectReference.name)));
+        (void)snprintf(volume->claim_uid, sizeof volume->claim_uid, "%.*s",
+            TEXT_OF(GET_TEXT(claim, ObjectReference.uid)));
     }
 }
 
@@ -123,6 +131,38 @@ void largest_volumes_name_pod(struct largest_volumes *volumes, const struct doc 
                 TEXT_OF(GET_TEXT(pod, Pod.metadata.name)));
         }
     }
+}
+
+static bool may_write(const struct doc *pod, const char *claim)
+{
+    const struct bytes namespace = GET_TEXT(pod, Pod.metadata.namespace);
+    char name[LARGEST_VOLUMES_NAME_SIZE];
+
+    FOR_EACH (volume, GET_LIST(pod, Pod.spec.volumes)) {
+        if (HAS(volume, Volume.ephemeral)) {
+            (void)snprintf(name, sizeof name, "%.*s/%.*s-%.*s", TEXT_OF(namespace),
+                TEXT_OF(GET_TEXT(pod, Pod.metadata.name)), TEXT_OF(GET_TEXT(volume, Volume.name)));
+        } else {
+            (void)snprintf(name, sizeof name, "%.*s/%.*s", TEXT_OF(namespace),
+                TEXT_OF(GET_TEXT(volume, Volume.persistentVolumeClaim.claimName)));
+        }
+        if (strcmp(name, claim) == 0 && !GET_BOOL(volume, Volume.persistentVolumeClaim.readOnly)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t largest_volumes_excess(const struct largest_volumes *volumes, const struct doc *pod)
+{
+    uint64_t excess = 0;
+
+    for (size_t i = 0; i < volumes->count; i++) {
+        const struct largest_volume *volume = &volumes->items[i];
+
+        excess += volume->excess > 0 && may_write(pod, volume->owner) ? volume->excess : 0;
+    }
+    return excess;
 }
 
 static void append(char text[LARGEST_VOLUMES_TEXT_SIZE], const struct largest_volume *volume)
@@ -148,7 +188,7 @@ void largest_volumes_describe(
     (void)snprintf(out_text, LARGEST_VOLUMES_TEXT_SIZE, "%s",
         volumes->count > 0 ? "the largest volumes are "
                            : "no local volume or emptyDir on it has 1 MiB or more");
-    for (size_t i = 0; i < volumes->count; i++) {
+    for (size_t i = 0; i < volumes->count && i < LARGEST_VOLUMES_NAMED; i++) {
         const size_t size = strlen(out_text);
 
         (void)snprintf(out_text + size, LARGEST_VOLUMES_TEXT_SIZE - size, "%s", i > 0 ? ", " : "");

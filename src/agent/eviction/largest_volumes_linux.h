@@ -13,16 +13,19 @@
 #include "base/beacon.h"
 #include "base/doc.h"
 
-#define LARGEST_VOLUMES_MAX 3
-#define LARGEST_VOLUMES_NAME_SIZE 256
+#define LARGEST_VOLUMES_MAX 128
+#define LARGEST_VOLUMES_NAMED 3 /* In messages. */
+#define LARGEST_VOLUMES_NAME_SIZE 320
 #define LARGEST_VOLUMES_TEXT_SIZE 1280
 
 struct largest_volume {
     char name[LARGEST_VOLUMES_NAME_SIZE];    /* Of the PersistentVolume, or of the pod's volume. */
     char pod_uid[LARGEST_VOLUMES_NAME_SIZE]; /* Empty for a PersistentVolume. */
     char owner[LARGEST_VOLUMES_NAME_SIZE];   /* NAMESPACE/NAME of its claim or pod, if known. */
+    char claim_uid[LARGEST_VOLUMES_NAME_SIZE];
     uint64_t bytes, files;
-    double share; /* Of the disk's bytes or inodes, whichever is larger. */
+    uint64_t excess; /* The bytes beyond the capacity of a bound PersistentVolume. */
+    double share;    /* Of the disk's bytes or inodes, whichever is larger. */
 };
 
 struct largest_volumes {
@@ -35,11 +38,14 @@ struct largest_volumes {
 void largest_volumes_measure(
     const char *data_dir, const struct beacon *stop, struct largest_volumes *out_volumes);
 
-/* Take the owner from its PersistentVolume, which may be NULL. */
+/* Take the owner and the excess from its PersistentVolume, which may be NULL. */
 void largest_volumes_name_claim(struct largest_volume *volume, const struct doc *persistent_volume);
 
 /* Make `pod` the owner of its volumes. */
 void largest_volumes_name_pod(struct largest_volumes *volumes, const struct doc *pod);
+
+/* The excess of the volumes that `pod` may write to. */
+uint64_t largest_volumes_excess(const struct largest_volumes *volumes, const struct doc *pod);
 
 /* One sentence, also if there is no volume. */
 void largest_volumes_describe(

@@ -26,7 +26,7 @@ static enum err find_owners(const char *dir, struct largest_volumes *volumes)
     FOR_EACH (pod, GET_LIST(&doc, ObjectList.items)) {
         largest_volumes_name_pod(volumes, pod);
     }
-    for (size_t i = 0; i < volumes->count; i++) {
+    for (size_t i = 0; i < volumes->count && i < LARGEST_VOLUMES_NAMED; i++) {
         struct largest_volume *volume = &volumes->items[i];
 
         (void)snprintf(target, sizeof target, "/api/v1/persistentvolumes/%s", volume->name);

@@ -93,8 +93,9 @@ def check(host):
     expect(ask(host, "POST", LEASES, {"metadata": {"name": "lock"}}) == 201, "a Lease is created")
     start_filler(host)
     wait_for("new objects are refused", lambda: create(host, 100000) == 507)
-    host.wait(KUBECTL + "get events -n default --field-selector reason=DiskUsage "
-              "| grep 'largest volumes are claim kube-system/data ('")
+    host.wait(KUBECTL + "get events -n default --field-selector reason=DiskUsage | grep node/")
+    expect("kube-system" not in host.attempt(KUBECTL + "get events -n default").stdout,
+           "the Node's events do not name the claim")
     report = host.attempt(DOCTOR, is_shown=True).stdout
     expect("claim kube-system/data (" in report and "the disk is full" in report, "doctor says so")
 

@@ -53,10 +53,41 @@ TEST(the_three_largest_volumes_are_named_in_order)
     largest_volumes_describe(&volumes, text);
     assert_string_equal(text, "the largest volumes are claim shop/db (4 MiB, 2 inodes), volume "
                               "cache of pod shop/a (3 MiB, 2 inodes), volume c (2 MiB, 2 inodes)");
+    assert_int_equal(volumes.count, 4);
 
     beacon_show(&stop, 1);
     largest_volumes_measure(dir, &stop, &volumes);
     assert_int_equal(volumes.count, 0);
     assert_int_equal(chdir("/"), 0);
     assert_int_equal(folder_remove(dir, NULL), ERR_OK);
+}
+
+static uint64_t excess_of(
+    const char *capacity, const char *phase, const char *namespace, const char *volume)
+{
+    static struct largest_volumes volumes = {.count = 1};
+
+    volumes.items[0] = (struct largest_volume){.bytes = 5};
+    largest_volumes_name_claim(
+        &volumes.items[0], yaml_doc("{spec: {capacity: {storage: '%s'}, claimRef: {namespace: "
+                                    "shop, name: p-v}}, status: {phase: %s}}",
+                               capacity, phase));
+    return largest_volumes_excess(
+        &volumes, yaml_doc("{metadata: {namespace: %s, name: p}, spec: {volumes: [{name: v, %s}]}}",
+                      namespace, volume));
+}
+
+TEST(only_pods_that_may_write_to_a_bound_claim_have_its_excess)
+{
+    static const char claim[] = "persistentVolumeClaim: {claimName: p-v}";
+
+    assert_int_equal(excess_of("3", "Bound", "shop", claim), 2);
+    assert_int_equal(excess_of("3", "Bound", "shop", "ephemeral: {}"), 2);
+    assert_int_equal(excess_of("6", "Bound", "shop", claim), 0);
+    assert_int_equal(excess_of("3", "Released", "shop", claim), 0);
+    assert_int_equal(excess_of("3", "Bound", "other", claim), 0);
+    assert_int_equal(excess_of("3", "Bound", "shop", "emptyDir: {}"), 0);
+    assert_int_equal(
+        excess_of("3", "Bound", "shop", "persistentVolumeClaim: {claimName: p-v, readOnly: true}"),
+        0);
 }
