@@ -96,7 +96,7 @@ int main(int argc, char **argv)
 
     child_dispatch(argc, argv);
     if (argc == 2 && strcmp(argv[0], DNS_HOLDER_NAME) == 0) {
-        dns_holder_linux_run();
+        dns_holder_linux_run(argv[1], DNS_HOLDER_LINGER_MS);
     }
     memory_budget_set((size_t)(memory_limit_read("") / MEMORY_BUDGET_SHARE));
     if (envtest_is_called(argc, argv)) {

@@ -20,6 +20,7 @@
 #include "agent/confinement/child_service_linux.h"
 #include "agent/dns/child/dns_service.h"
 #include "agent/images/folder_linux.h"
+#include "agent/runtime/engine_linux.h"
 #include "base/auto.h"
 #include "base/env_address.h"
 #include "base/trace.h"
@@ -95,7 +96,7 @@ static void end_service(void)
     (void)syscall(SYS_pidfd_send_signal, FIRST_FD + SERVICE, SIGKILL, NULL, 0);
 }
 
-_Noreturn void dns_holder_linux_run(void)
+_Noreturn void dns_holder_linux_run(const char *data_dir, int linger_ms)
 {
     struct pollfd fds[] = {
         {.fd = FIRST_FD + CONTROL, .events = POLLIN}, {.fd = FIRST_FD + AGENT, .events = POLLIN}};
@@ -103,7 +104,8 @@ _Noreturn void dns_holder_linux_run(void)
     (void)prctl(PR_SET_NAME, DNS_HOLDER_NAME);
     (void)syscall(SYS_close_range, FIRST_FD + FDS, ~0u, 0);
     (void)!chdir("/");
-    while (poll(fds, 2, fds[1].fd < 0 ? DNS_HOLDER_LINGER_MS : -1) > 0) {
+    while (poll(fds, 2, fds[1].fd < 0 ? linger_ms : -1) > 0 ||
+           engine_has_running_container(data_dir)) {
         if (fds[0].revents != 0 && (fds[0].revents != POLLIN || hand_over())) {
             break;
         }

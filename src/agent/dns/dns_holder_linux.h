@@ -16,7 +16,8 @@
  * A service exits when its agent and its holder have both closed a pipe, the lifeline.
  *
  * Owner    the launcher: create/destroy. A holder has no owner: it ends its service and exits when
- *          it is replaced, or DNS_HOLDER_LINGER_MS after its agent.
+ *          it is replaced. Without its agent, it checks every DNS_HOLDER_LINGER_MS whether a
+ *          container still runs, and exits if none does.
  * Thread   loop thread; blocks briefly.
  * Limit    IPv4.
  */
@@ -40,7 +41,7 @@ void dns_holder_linux_destroy(struct dns_launcher **launcher);
 void dns_holder_linux_stop(const char *data_dir);
 
 /* The holder's program: main() calls it if argv[0] is DNS_HOLDER_NAME. argv[1] is the data
- * directory, for ps. */
-_Noreturn void dns_holder_linux_run(void);
+ * directory. */
+_Noreturn void dns_holder_linux_run(const char *data_dir, int linger_ms);
 
 #endif

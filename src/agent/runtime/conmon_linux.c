@@ -374,24 +374,33 @@ static bool monitors_other_container(int pid, const char *bundle)
     return text.size > 0;
 }
 
+/* The number may be another process's by now. */
+static bool is_monitor(int pid, const char *bundle)
+{
+    AUTO(buffer_deinit) struct buffer text = {.size_max = 64};
+    struct error ignored;
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "/proc/%d/comm", pid);
+    return folder_read(path, &text, &ignored) == ERR_OK &&
+           text_begins(buffer_bytes(&text), "conmon") && !monitors_other_container(pid, bundle);
+}
+
+bool conmon_is_running(const char *bundle)
+{
+    const int pid = conmon_pid(bundle);
+
+    return conmon_start_ticks(pid) != 0 && is_monitor(pid, bundle);
+}
+
 void conmon_await_end(const char *bundle)
 {
-    AUTO(buffer_deinit) struct buffer text = {0};
-    AUTO(folder_close) int process = -1;
-    char path[FOLDER_PATH_MAX];
-    struct error ignored;
     struct pollfd ended = {.events = POLLIN};
     int pid = conmon_pid(bundle);
+    AUTO(folder_close) int process = pid == 0 ? -1 : open_pid(pid);
 
-    if (pid == 0) {
+    if (process < 0 || !is_monitor(pid, bundle)) {
         return;
-    }
-    buffer_init(&text, 64);
-    process = open_pid(pid);
-    (void)snprintf(path, sizeof path, "/proc/%d/comm", pid);
-    if (process < 0 || folder_read(path, &text, &ignored) != ERR_OK ||
-        !text_begins(buffer_bytes(&text), "conmon") || monitors_other_container(pid, bundle)) {
-        return; /* The number is another process's by now. */
     }
     ended.fd = process;
     if (poll(&ended, 1, END_TIMEOUT_MS) == 0) {

@@ -48,6 +48,9 @@ MUST_USE enum err conmon_kill(int pid, uint64_t start_ticks, int signal);
 /* The process id that the conmon of the bundle has written down; 0 where there is none. */
 int conmon_pid(const char *bundle);
 
+/* Whether the conmon of the bundle runs. The bundle must be named after the container's ID. */
+bool conmon_is_running(const char *bundle);
+
 /* Wait until the conmon of the bundle has written everything and ended; one that does not is
  * killed. Its container must have ended, and the bundle must be named after the container's ID. */
 void conmon_await_end(const char *bundle);

@@ -101,6 +101,9 @@ typedef void (*engine_found_fn)(void *data, const struct engine_status *status);
 MUST_USE enum err engine_scan(
     struct engine *engine, engine_found_fn on_found, void *data, struct error *error);
 
+/* Whether any container of the data directory runs. This needs no engine. */
+bool engine_has_running_container(const char *data_dir);
+
 /* Check that the OCI runtime and conmon can run. They are skipped if their files are as at the
  * successful check that set `*stamp`; 0 forces the check. */
 MUST_USE enum err engine_check(struct engine *engine, uint64_t *stamp, struct error *error);

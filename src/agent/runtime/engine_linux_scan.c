@@ -136,3 +136,26 @@ enum err engine_scan(
     }
     return ERR_OK;
 }
+
+struct search {
+    char dir[FOLDER_PATH_MAX];
+    bool is_found;
+};
+
+static void on_container_listed(void *data, const char *id)
+{
+    struct search *search = data;
+    char bundle[FOLDER_PATH_MAX];
+
+    search->is_found =
+        search->is_found || (folder_path(bundle, NULL, "%s/%s", search->dir, id) == ERR_OK &&
+                                conmon_is_running(bundle));
+}
+
+bool engine_has_running_container(const char *data_dir)
+{
+    struct search search = {0};
+
+    return folder_path(search.dir, NULL, "%s/runtime/containers", data_dir) == ERR_OK &&
+           folder_list(search.dir, on_container_listed, &search, NULL) == ERR_OK && search.is_found;
+}

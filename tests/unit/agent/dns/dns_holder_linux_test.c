@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <signal.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -10,9 +12,12 @@
 #include "agent/confinement/child_linux.h"
 #include "agent/dns/cluster_dns.h"
 #include "agent/dns/dns_holder_linux.h"
+#include "agent/images/folder_linux.h"
 #include "support/own_network.h"
 #include "support/posix_world.h"
 #include "unit/unit.h"
+
+enum { LINGER_MS = 20 };
 
 static char dir[] = "/tmp/reckon-holder-XXXXXX";
 static struct posix_world world;
@@ -112,11 +117,59 @@ TEST_WITH(a_service_answers_until_the_next_one_takes_over, set_up, NULL)
     posix_world_deinit(&world);
 }
 
+/* sleep stands in for conmon, which has the container's ID among its arguments. */
+static pid_t start_container(void)
+{
+    char text[16];
+    pid_t pid;
+
+    assert_int_equal(folder_make("runtime/containers/1000", NULL), ERR_OK);
+    assert_int_equal(symlink("/bin/sleep", "conmon"), 0);
+    assert_int_equal(posix_spawn(&pid, "./conmon", NULL, NULL,
+                         (char *[]){(char[]){"sleep"}, (char[]){"1000"}, NULL}, environ),
+        0);
+    (void)snprintf(text, sizeof text, "%d", pid);
+    assert_int_equal(folder_write("runtime/containers/1000/conmon.pid", bytes_of_string(text), 0600,
+                         false, NULL),
+        ERR_OK);
+    return pid;
+}
+
+TEST_WITH(without_its_agent_a_service_answers_while_a_container_runs, set_up, NULL)
+{
+    pid_t container, agent;
+    int status;
+
+    memcpy(dir + sizeof dir - 7, "XXXXXX", 6);
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(chdir(dir), 0);
+    assert_int_equal(prctl(PR_SET_CHILD_SUBREAPER, 1), 0);
+    container = start_container();
+    holders = 0;
+    agent = fork();
+    posix_world_init(&world);
+    if (agent == 0) {
+        run_agent("first.cluster.local");
+        _exit(0);
+    }
+    assert_int_equal(waitpid(agent, &status, 0), agent);
+    posix_world_run_for(&world, 25 * LINGER_MS);
+    code = ask("first.cluster.local");
+    assert_int_equal(kill(container, SIGKILL), 0);
+    assert_int_equal(waitpid(container, &status, 0), container);
+    assert_int_equal(code, DNS_FOUND);
+    await_holder_and_service();
+    assert_int_equal(ask("first.cluster.local"), -1);
+    assert_int_equal(chdir("/"), 0);
+    assert_int_equal(folder_remove(dir, NULL), ERR_OK);
+    posix_world_deinit(&world);
+}
+
 int main(int argc, char **argv)
 {
     child_dispatch(argc, argv);
     if (argc == 2 && strcmp(argv[0], DNS_HOLDER_NAME) == 0) {
-        dns_holder_linux_run();
+        dns_holder_linux_run(argv[1], LINGER_MS);
     }
     return unit_run(NULL, NULL);
 }
