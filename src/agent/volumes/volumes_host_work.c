@@ -387,6 +387,10 @@ static enum err run_measure(struct volumes_call *call)
         return error_set(&call->error, ERR_TOO_MANY, "too many volumes: %zu, the limit is %d",
             count, VOLUMES_COUNT_MAX);
     }
+    if (call->key == NULL) { /* Many files take long, and other pods must not wait for that. */
+        volumes_host_add_key(call, volumes_host_pod_key(call, "measure:"));
+        return ERR_OK;
+    }
     call->bytes = arena_alloc_array(&call->arena, count + 1, sizeof *call->bytes);
     if (call->bytes == NULL) {
         return error_set(&call->error, ERR_NO_MEMORY, "out of memory for %zu volumes", count);

@@ -14,8 +14,6 @@
 
 #include <cmocka.h>
 
-#include "support/trace_record.h"
-
 #define FILE_SIZE (1 << 20)
 #define SLACK (FILE_SIZE / 2) /* What the file system needs for folders. */
 
@@ -82,21 +80,39 @@ static void a_folder_that_is_not_there_holds_nothing(void **cmocka_state)
     assert_int_equal(disk_use_measure("a"), 0);
 }
 
-static void folders_may_be_deeper_than_is_looked(void **cmocka_state)
+/* The walk must also return from the depth to the entries that it has yet to read. */
+static void files_count_at_any_depth(void **cmocka_state)
 {
-    struct buffer lines;
+    enum { DEPTH = 3000, EVERY = 500 };
+    uint64_t files;
+
+    (void)cmocka_state;
+    for (int i = 1; i <= DEPTH; i++) {
+        char name[16];
+
+        assert_int_equal(symlink("d", "before"), 0);
+        (void)snprintf(name, sizeof name, "d%d", i % 7);
+        assert_int_equal(mkdir(name, 0700), 0);
+        assert_int_equal(symlink("d", "after"), 0);
+        assert_int_equal(chdir(name), 0);
+        if (i % EVERY == 0) {
+            write_file("a");
+        }
+    }
+    assert_true(disk_use_count(dir, &files) >= DEPTH / EVERY * FILE_SIZE);
+    assert_int_equal(files, 1 + 3 * DEPTH + DEPTH / EVERY);
+}
+
+static void too_many_files_count_as_no_less_than_they_take(void **cmocka_state)
+{
+    uint64_t files;
 
     (void)cmocka_state;
     write_file("a");
-    for (int i = 0; i < 2 * DISK_USE_DEPTH_MAX; i++) {
-        assert_int_equal(mkdir("d", 0700), 0);
-        assert_int_equal(chdir("d"), 0);
-    }
-    write_file("a");
-    trace_record_start(&lines);
-    assert_in_range(disk_use_measure(dir), FILE_SIZE, 2 * FILE_SIZE - 1);
-    assert_int_equal(trace_record_count(&lines, "128 levels"), 1);
-    trace_record_stop(&lines);
+    write_file("b");
+    write_file("c");
+    assert_int_equal(disk_use_count_up_to(dir, 3, &files), disk_use_measure(dir));
+    assert_true(disk_use_count_up_to(dir, 1, &files) >= disk_use_measure(dir));
 }
 
 int main(void)
@@ -105,7 +121,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_lies_in_a_folder_counts_once, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             a_folder_that_is_not_there_holds_nothing, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(folders_may_be_deeper_than_is_looked, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(files_count_at_any_depth, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            too_many_files_count_as_no_less_than_they_take, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
