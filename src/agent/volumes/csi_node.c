@@ -16,6 +16,16 @@
 #define PATH "/apis/storage.k8s.io/v1/csinodes"
 
 enum { ROUND_MS = 1000, DRIVER_LIST_MS = 60000, WORK_MAX = 2 << 20, TARGET_MAX = 400 };
+enum { CLAIM_PATCHES_MAX = 1024 };
+
+/* The patches are sent one at a time. That which marks the start of an expansion is for one version
+ * of the claim, and would be refused if the result overtook it. */
+struct claim_patch {
+    struct list link;
+    struct arena arena;
+    struct doc body;
+    char target[2 * TARGET_MAX];
+};
 
 struct csi_node {
     struct csi_node_options options;
@@ -38,6 +48,11 @@ struct csi_node {
     size_t dra_count;
     struct arena node_arena;
     struct doc node; /* A Node with only its metadata, or null. */
+    struct arena seen_arena;
+    struct doc seen; /* See csi_node_info. */
+    struct list claim_patches;
+    size_t claim_patches_count;
+    struct api_request *claim_request;
 };
 
 /* -- Publishing -------------------------------------------------------------------------------- */
@@ -46,7 +61,8 @@ struct csi_node {
  * See kubernetes pkg/volume/csi/nodeinfomanager/nodeinfomanager.go, updateTopologyLabels(). */
 static struct csi_node_info select_drivers(const struct csi_node *self, struct csi_driver *selected)
 {
-    struct csi_node_info info = {.name = self->options.name, .drivers = selected};
+    struct csi_node_info info = {
+        .name = self->options.name, .drivers = selected, .seen = &self->seen};
 
     for (size_t i = 0; i < self->count; i++) {
         const struct csi_segment *conflict = csi_node_doc_conflict(&self->node, &self->drivers[i]);
@@ -247,6 +263,22 @@ static void list_drivers(struct csi_node *self)
     }
 }
 
+/* Without memory, the driver's entry outlasts its registration. */
+static void remember_drivers(struct csi_node *self)
+{
+    struct tree tree = {.arena = &self->seen_arena};
+
+    for (size_t i = 0; i < self->count; i++) {
+        const struct bytes name = bytes_of_string(self->drivers[i].name);
+
+        if (doc_get(&self->seen, name) == NULL) {
+            const struct bytes copy = text_format(tree.arena, "%.*s", TEXT_OF(name));
+
+            tree_set_bytes(&tree, &self->seen, copy, doc_bool(true));
+        }
+    }
+}
+
 static void on_scanned(struct env_job *job)
 {
     struct csi_node *self = LIST_ITEM(job, struct csi_node, job);
@@ -259,6 +291,7 @@ static void on_scanned(struct env_job *job)
     if (self->has_changed || !self->has_scanned) {
         self->count = csi_registry_list(self->registry, self->drivers);
         qsort(self->drivers, self->count, sizeof self->drivers[0], compare_names);
+        remember_drivers(self);
         self->dra_count = csi_registry_list_dra(self->registry, self->dra_drivers);
         self->has_scanned = true;
         self->is_published = false;
@@ -299,22 +332,68 @@ const struct csi_driver *csi_node_dra_driver(const struct csi_node *self, size_t
     return self != NULL && index < self->dra_count ? &self->dra_drivers[index] : NULL;
 }
 
+/* -- Claims ------------------------------------------------------------------------------------ */
+
+static void drop_first_patch(struct csi_node *self)
+{
+    struct claim_patch *patch =
+        LIST_ITEM(list_pop_front(&self->claim_patches), struct claim_patch, link);
+
+    self->claim_patches_count--;
+    arena_deinit(&patch->arena);
+    free(patch);
+}
+
+static void on_claim_patched(void *data, const struct api_outcome *outcome);
+
+/* If a patch is lost, the claim stays pending and is handled again. */
+static void patch_next_claim(struct csi_node *self)
+{
+    while (self->claim_request == NULL && self->claim_patches_count > 0) {
+        const struct claim_patch *patch =
+            LIST_ITEM(self->claim_patches.next, struct claim_patch, link);
+        const struct api_ask request_options = {.method = "PATCH",
+            .target = patch->target,
+            .content_type = API_CLIENT_STRATEGIC_PATCH,
+            .body = &patch->body,
+            .on_answered = on_claim_patched,
+            .data = self};
+
+        (void)!api_client_ask(self->options.client, &request_options, &self->claim_request);
+        drop_first_patch(self);
+    }
+}
+
+static void on_claim_patched(void *data, const struct api_outcome *outcome)
+{
+    struct csi_node *self = data;
+
+    (void)outcome;
+    self->claim_request = NULL;
+    patch_next_claim(self);
+}
+
 void csi_node_patch_claim(void *csi_node, const struct doc *claim, const struct doc *patch)
 {
     struct csi_node *self = csi_node;
-    const struct doc *metadata = GET(claim, PersistentVolumeClaim.metadata);
-    char target[2 * TARGET_MAX];
-    const struct api_ask request_options = {.method = "PATCH",
-        .target = target,
-        .content_type = API_CLIENT_STRATEGIC_PATCH,
-        .body = patch};
+    struct claim_patch *queued = calloc(1, sizeof *queued);
 
-    (void)snprintf(target, sizeof target,
+    CHECK(queued != NULL);
+    arena_init(&queued->arena, WORK_MAX);
+    if (self->claim_patches_count == CLAIM_PATCHES_MAX ||
+        doc_copy(patch, &queued->arena, &queued->body) != ERR_OK) {
+        trace(TRACE_WARNING, "agent", "cannot report the expansion of a claim: too many wait");
+        arena_deinit(&queued->arena);
+        free(queued);
+        return;
+    }
+    (void)snprintf(queued->target, sizeof queued->target,
         "/api/v1/namespaces/%.*s/persistentvolumeclaims/%.*s/status",
-        TEXT_OF(GET_TEXT(metadata, ObjectMeta.namespace)),
-        TEXT_OF(GET_TEXT(metadata, ObjectMeta.name)));
-    /* If the patch is lost, the claim stays pending and is handled again. */
-    (void)!api_client_ask(self->options.client, &request_options, NULL);
+        TEXT_OF(GET_TEXT(claim, PersistentVolumeClaim.metadata.namespace)),
+        TEXT_OF(GET_TEXT(claim, PersistentVolumeClaim.metadata.name)));
+    list_push_back(&self->claim_patches, &queued->link);
+    self->claim_patches_count++;
+    patch_next_claim(self);
 }
 
 /* -- Lifecycle --------------------------------------------------------------------------------- */
@@ -339,6 +418,9 @@ enum err csi_node_create(const struct csi_node_options *options, struct csi_node
     }
     self->options = *options;
     self->node = doc_null();
+    self->seen = doc_object();
+    arena_init(&self->seen_arena, WORK_MAX);
+    list_init(&self->claim_patches);
     arena_init(&self->node_arena, WORK_MAX);
     err = start(self, options);
     if (err != ERR_OK) {
@@ -363,8 +445,13 @@ void csi_node_destroy(struct csi_node **pointer)
     env_timer_destroy(&self->timer);
     api_client_cancel(self->options.client, &self->request);
     api_client_cancel(self->options.client, &self->driver_list);
+    api_client_cancel(self->options.client, &self->claim_request);
+    while (self->claim_patches_count > 0) {
+        drop_first_patch(self);
+    }
     csi_registry_destroy(&self->registry);
     grpc_stop_deinit(&self->stop);
     arena_deinit(&self->node_arena);
+    arena_deinit(&self->seen_arena);
     free(self);
 }

@@ -10,7 +10,7 @@
 
 #define NODE_ID_ANNOTATION "csi.volume.kubernetes.io/nodeid"
 
-enum { NAMES_SIZE_MAX = 64 << 10 };
+enum { NAMES_SIZE_MAX = 512 << 10 };
 
 /* See kubernetes pkg/volume/csi/nodeinfomanager/nodeinfomanager.go, updateTopologyLabels(). */
 const struct csi_segment *csi_node_doc_conflict(
@@ -29,18 +29,35 @@ const struct csi_segment *csi_node_doc_conflict(
     return NULL;
 }
 
-/* The annotation's value: {"DRIVER":"NODE_ID"}.
- * See kubernetes pkg/volume/csi/nodeinfomanager/nodeinfomanager.go, updateNodeIDInNode(). */
-static struct doc names_text(struct tree *tree, const struct csi_node_info *info)
+/* The annotation's value, {"DRIVER":"NODE_ID"}, or null if it would be empty. An entry is removed
+ * only when its driver unregisters. See kubernetes
+ * pkg/volume/csi/nodeinfomanager/nodeinfomanager.go, updateNodeIDInNode(). */
+static struct doc names_text(
+    struct tree *tree, const struct csi_node_info *info, const struct doc *before)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = NAMES_SIZE_MAX};
-    struct doc names = doc_object();
+    struct doc names = doc_object(), former = doc_object();
 
+    if (before != NULL &&
+        (doc_json_decode(doc_bytes(before), tree->arena, &former, NULL) != ERR_OK ||
+            former.type != DOC_OBJECT)) {
+        former = doc_object();
+    }
+    for (uint32_t i = 0; i < former.count; i++) {
+        const struct bytes name = bytes_of(former.members[i].key, former.members[i].key_size);
+
+        if (info->seen == NULL || doc_get(info->seen, name) == NULL) {
+            tree_set_bytes(tree, &names, name, former.members[i].value);
+        }
+    }
     for (size_t i = 0; i < info->count; i++) {
         tree_set(tree, &names, info->drivers[i].name, doc_text(info->drivers[i].node_id));
     }
+    if (names.count == 0) {
+        return doc_null();
+    }
     if (tree->err == ERR_OK) {
-        tree->err = doc_json_encode(&names, DOC_JSON_COMPACT, &text);
+        tree->err = doc_json_encode(&names, DOC_JSON_CANONICAL, &text);
     }
     return tree_copy_text(tree, buffer_bytes(&text));
 }
@@ -54,7 +71,7 @@ struct doc csi_node_doc_patch(
         annotations == NULL ? NULL : doc_get(annotations, bytes_of_string(NODE_ID_ANNOTATION));
     struct doc patch = doc_object(), metadata = doc_object();
     struct doc new_annotations = doc_object(), new_labels = doc_object();
-    struct doc names = info->count == 0 ? doc_null() : names_text(tree, info);
+    struct doc names = names_text(tree, info, before);
 
     if (before == NULL ? names.type != DOC_NULL : !doc_is_equal(before, &names)) {
         tree_set(tree, &new_annotations, NODE_ID_ANNOTATION, names);

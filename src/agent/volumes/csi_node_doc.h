@@ -21,6 +21,7 @@ struct csi_node_info {
     const char *name; /* The node's name. */
     const struct csi_driver *drivers;
     size_t count;
+    const struct doc *seen; /* Its keys are the drivers that have registered so far; may be NULL. */
 };
 
 /* Returns the merge patch that updates the Node, or null if nothing changes. */

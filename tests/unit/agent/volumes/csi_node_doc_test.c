@@ -43,6 +43,7 @@ TEST_WITH(the_node_patch_has_only_the_differences, set_up, tear_down)
         "\"{\\\"a\\\":\\\"i-1\\\",\\\"b\\\":\\\"i-2\\\"}\"},\"labels\":{\"z/a\":\"2\",\"z/b\":"
         "\"1\"}}}",
         &arena);
+    struct doc seen = wire_vector_json("{\"a\":true,\"b\":true}", &arena);
     struct csi_node_info none = {.name = "n"};
     struct doc patch = csi_node_doc_patch(&tree, &facts, &node);
 
@@ -51,6 +52,8 @@ TEST_WITH(the_node_patch_has_only_the_differences, set_up, tear_down)
                       "\"labels\":{\"z/b\":\"1\"}}}");
     patch = csi_node_doc_patch(&tree, &facts, &same);
     assert_int_equal(patch.type, DOC_NULL);
+    assert_int_equal(csi_node_doc_patch(&tree, &none, &same).type, DOC_NULL);
+    none.seen = &seen;
     patch = csi_node_doc_patch(&tree, &none, &same);
     assert_is(
         &patch, "{\"metadata\":{\"annotations\":{\"csi.volume.kubernetes.io/nodeid\":null}}}");
