@@ -169,9 +169,6 @@ static void on_change(const struct change *change, const struct schema_kind *kin
             enqueue_next(object, view, touch);
         }
         break;
-    case KIND_CSI_NODE:
-        enqueue_node(lookup_key(object).name, touch);
-        break;
     case KIND_CSI_DRIVER:
         lookup_enqueue_list(touch, view, KIND_NODE, bytes_of(NULL, 0));
         break;
@@ -187,35 +184,18 @@ static void requeue_after(struct pass *pass, uint64_t delay_ms)
 
 /* -- Volumes of the node's pods ---------------------------------------------------------------- */
 
-/* Whether the volume needs a VolumeAttachment. It does not if the driver has neither a CSIDriver
- * nor an entry in the node's CSINode. An existing attachment is kept while the CSIDriver is
- * missing, as when the driver is being replaced. This differs from kubernetes
- * pkg/volume/csi/csi_plugin.go, skipAttach(), which attaches whenever the CSIDriver is missing. */
-static enum err needs_attaching(
-    const struct pass *pass, const char *name, struct bytes driver, bool *out_needs)
+/* Whether the driver's volumes need a VolumeAttachment. Without a CSIDriver they do: kubernetes
+ * pkg/volume/csi/csi_plugin.go, skipAttach(). */
+static enum err needs_attaching(const struct pass *pass, struct bytes driver, bool *out_needs)
 {
-    struct object_key key = lookup_cluster_key(KIND_CSI_DRIVER, driver);
+    const struct object_key key = lookup_cluster_key(KIND_CSI_DRIVER, driver);
     const struct object *object;
-    const struct doc *required;
     struct doc doc;
-    enum err err = lookup_object(pass->input, &key, &doc, &object);
 
-    if (err != ERR_OK || object != NULL) {
-        required = GET(&doc, CSIDriver.spec.attachRequired);
-        *out_needs = object != NULL && (required == NULL || required->boolean);
-        return err;
-    }
-    key = object_key_of(GROUP, "volumeattachments", "", name);
-    *out_needs = view_get(pass->input->view, &key) != NULL;
-    if (*out_needs) {
-        return ERR_OK;
-    }
-    key = lookup_cluster_key(KIND_CSI_NODE, pass->node);
-    err = lookup_object(pass->input, &key, &doc, &object);
-    FOR_EACH (item, GET(&doc, CSINode.spec.drivers)) {
-        *out_needs = *out_needs || bytes_are_equal(GET_TEXT(item, CSINodeDriver.name), driver);
-    }
-    return err;
+    TRY(lookup_object(pass->input, &key, &doc, &object));
+    *out_needs =
+        !HAS(&doc, CSIDriver.spec.attachRequired) || GET_BOOL(&doc, CSIDriver.spec.attachRequired);
+    return ERR_OK;
 }
 
 static bool is_exclusive(const struct doc *volume)
@@ -284,7 +264,7 @@ static enum err read_claim(
     if (is_listed(pass, use.name)) {
         return ERR_OK;
     }
-    TRY(needs_attaching(pass, use.name, use.driver, &needs));
+    TRY(needs_attaching(pass, use.driver, &needs));
     return needs ? add_use(pass, &use) : ERR_OK;
 }
 
@@ -654,4 +634,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor volume_attachment_reactor = {
-    .name = "attachdetach-controller", .version = 7, .on_change = on_change, .react = react};
+    .name = "attachdetach-controller", .version = 8, .on_change = on_change, .react = react};

@@ -226,18 +226,11 @@ static void on_operation_done(struct env_job *job)
 
 /* -- Steps ------------------------------------------------------------------------------------- */
 
-/* Without a CSIDriver object, attachments are assumed only if the driver has registered.
- * Kubernetes always assumes them then: kubernetes-csi/docs book/src/csi-driver-object.md,
- * `attachRequired`. */
+/* Without a CSIDriver object, attachments are assumed: kubernetes-csi/docs
+ * book/src/csi-driver-object.md, `attachRequired`. */
 static bool needs_attachment(const struct node_volume *volume)
 {
-    const struct volumes_source *source = volume->owner->options.source;
-
-    if (volume->is_inline || volume->has_driver_object) {
-        return !volume->is_inline && volume->is_attach_required;
-    }
-    return source->find_driver != NULL &&
-           source->find_driver(source->driver_data, bytes_of_string(volume->kept.driver)) != NULL;
+    return !volume->is_inline && !volume->skips_attachment;
 }
 
 static struct volume_demand demand_of(const struct node_volume *volume)
@@ -297,8 +290,8 @@ static void step(struct node_volume *volume, enum volume_action finished, enum c
         (finished != VOLUME_DO_NOTHING && volume_life_is_ready(&volume->life))) {
         end_waits(volume, output.has_failed ? &volume->error : &(struct error){0});
     }
-    if (!input.demand.needs_attachment && volume->has_driver_object &&
-        volume->life.staging == VOLUME_NOT_STAGED && output.action == VOLUME_DO_STAGE) {
+    if (volume->skips_attachment && volume->life.staging == VOLUME_NOT_STAGED &&
+        output.action == VOLUME_DO_STAGE) {
         withdraw(volume);
     }
     if (output.action == VOLUME_DO_ATTACH) {
@@ -380,8 +373,7 @@ static void follow_driver(struct node_volume *volume, const struct csi_plan *pla
     const struct doc *required = GET(&plan->driver, CSIDriver.spec.attachRequired);
 
     volume->is_inline = plan->is_inline;
-    volume->has_driver_object = plan->driver.type != DOC_NULL;
-    volume->is_attach_required = required == NULL || required->boolean;
+    volume->skips_attachment = required != NULL && !required->boolean;
 }
 
 enum err csi_volumes_acquire(struct csi_volumes *volumes, const struct csi_request *request,

@@ -39,8 +39,8 @@ struct node_volume {
     const char *key;    /* The name in status.volumesInUse. */
     struct csi_kept kept;
     bool is_inline;
-    bool has_driver_object, is_attach_required; /* From the CSIDriver. */
-    bool is_reported; /* An attempt to attach has put it into status.volumesInUse. */
+    bool skips_attachment; /* From the CSIDriver. */
+    bool is_reported;      /* An attempt to attach has put it into status.volumesInUse. */
     struct csi_objects stage, resize;
     struct arena attachment_arena;
     struct doc attachment;

@@ -181,15 +181,10 @@ TEST_WITH(a_node_that_was_deleted_has_its_volumes_for_six_minutes, setup, teardo
     assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 0);
 }
 
-TEST_WITH(a_volume_that_needs_no_attachment_gets_none, setup, teardown)
+TEST_WITH(a_volume_without_a_csi_driver_object_is_attached, setup, teardown)
 {
     crew_rig_drop(&rig, "csidrivers", "d");
     volume_rig_pod(&rig, "p", "c", ", nodeName: n1");
-    assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 0);
-    /* A driver that is registered in the CSINode needs attaching, as in Kubernetes. */
-    crew_rig_put(&rig, "{apiVersion: storage.k8s.io/v1, kind: CSINode, metadata: {name: n1}, spec: "
-                       "{drivers: [{name: d, nodeID: i}]}}");
-    crew_rig_settle(&rig);
     assert_int_equal(crew_rig_count(&rig, ATTACHMENTS), 1);
 }
 

@@ -114,6 +114,12 @@ TEST_WITH(a_handle_is_attached_once_and_retries_on_its_own, set_up, tear_down)
     on_held(held, &(struct error){.code = ERR_TIMEOUT}, NULL); /* The volume is gone. */
 }
 
+TEST_WITH(a_driver_that_has_yet_to_register_needs_an_attachment, set_up, tear_down)
+{
+    assert_non_null(acquire(POD("a"), VOLUME("pv", "vol1"), "null"));
+    assert_int_equal(fetches, 1);
+}
+
 TEST_WITH(a_new_csi_driver_object_ends_the_wait_for_an_attachment, set_up, tear_down)
 {
     struct csi_wait wait = {.on_ended = on_ended};
