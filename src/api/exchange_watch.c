@@ -431,32 +431,6 @@ static void collect_following(struct exchange *exchange, struct feed_cursor curs
     }
 }
 
-/* A watch may resume at any revision, unless it would then show a change from before the user had
- * access. The selector does not count, because it could probe for old labels. */
-static bool is_too_old(struct exchange *exchange, const struct change *change)
-{
-    return !past_access_list_reaches(exchange, change->revision - 1);
-}
-
-/* Check the changes in the watch cache before the watch continues with them. */
-static bool has_too_old_change(struct exchange *exchange)
-{
-    const struct feed_window *window = &exchange->shared->window;
-    struct feed_cursor cursor = exchange->watch.cursor;
-    const struct change *change;
-
-    if (past_access_list_reaches(exchange, exchange->watch.revision)) {
-        return false;
-    }
-    while (feed_window_next(window, &cursor, &change) == ERR_OK && change != NULL &&
-           change->revision <= feed_window_recent(window)) {
-        if (is_about(exchange, change)) {
-            return is_too_old(exchange, change);
-        }
-    }
-    return false;
-}
-
 /* Go on with changes that only the log has. */
 static enum err add_caught_up(struct exchange *exchange, struct buffer *out)
 {
@@ -467,14 +441,14 @@ static enum err add_caught_up(struct exchange *exchange, struct buffer *out)
     while (err == ERR_OK && watch->catchup.phase == CATCHUP_TOLD && has_room(exchange, out)) {
         watch->work += EXCHANGE_OBJECT;
         change = exchange_watch_catchup_next(exchange);
-        if (watch->catchup.phase == CATCHUP_OVER && has_too_old_change(exchange)) {
-            return ERR_GONE;
-        }
         if (change != NULL && is_about(exchange, change)) {
-            if (is_too_old(exchange, change)) {
+            if (past_access_hides_change(exchange, change)) {
                 return ERR_GONE;
             }
             err = add_change(exchange, change, out);
+        } else if (watch->catchup.phase == CATCHUP_OVER &&
+                   past_access_hides_cached_change(exchange, is_about)) {
+            return ERR_GONE;
         }
         if (err == ERR_PENDING) {
             watch->catchup.next--;
@@ -483,17 +457,6 @@ static enum err add_caught_up(struct exchange *exchange, struct buffer *out)
         }
     }
     return watch->catchup.phase == CATCHUP_FAILED ? ERR_GONE : err;
-}
-
-/* The name may now pass to another tenant, whose objects this watch must not deliver. */
-static bool deletes_namespace(const struct exchange *exchange, const struct change *change)
-{
-    struct object_key key;
-
-    return change->after == NULL && exchange->watch.ends_with_namespace &&
-           object_key_decode(change_key(change), &key) == ERR_OK && key.group.size == 0 &&
-           text_is(key.resource, "namespaces") &&
-           bytes_are_equal(key.name, past_access_namespace(exchange));
 }
 
 /* Go on with the changes. */
@@ -533,7 +496,7 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
         if (err == ERR_OK && exchange_custom_ends_watch(exchange, change)) {
             return ERR_STALE;
         }
-        if (err == ERR_OK && deletes_namespace(exchange, change)) {
+        if (err == ERR_OK && past_access_ends_watch(exchange, change)) {
             return ERR_GONE;
         }
         if (err == ERR_OK) {
@@ -768,7 +731,7 @@ static void begin(struct exchange *exchange, uint64_t revision, bool tells_state
         }
     } else if (!exchange->past.is_asked) {
         feed_window_seek(window, revision, &watch->cursor);
-        if (!tells_state && has_too_old_change(exchange)) {
+        if (!tells_state && past_access_hides_cached_change(exchange, is_about)) {
             end_as_too_old(exchange, revision);
             return;
         }

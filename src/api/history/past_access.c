@@ -2,7 +2,6 @@
 #include "api/history/past_access.h"
 
 #include "api/exchange_access.h"
-#include "api/list/exchange_candidates.h"
 #include "api/node_rights.h"
 #include "base/text.h"
 #include "schema/builtin.h"
@@ -120,6 +119,19 @@ static bool has_held(struct exchange *exchange, const struct rbac_action *action
     return tenure.is_proven;
 }
 
+static bool selects_node(const struct exchange *exchange, struct bytes node)
+{
+    const struct field_selector *fields = &exchange->list.selector.fields;
+
+    for (uint32_t i = 0; i < fields->count; i++) {
+        if (!fields->items[i].is_negated && strcmp(fields->items[i].path, "spec.nodeName") == 0 &&
+            bytes_are_equal(fields->items[i].value, node)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A node's access to ConfigMaps and to other nodes' pods comes and goes. It has the rest from its
  * registration on. */
 static bool has_held_as_node(struct exchange *exchange, uint64_t revision)
@@ -127,11 +139,10 @@ static bool has_held_as_node(struct exchange *exchange, uint64_t revision)
     const struct tenure tenure = {.now = exchange->shared->window.view, .revision = revision};
     const struct rbac_user user = exchange_rbac_user(exchange);
     const struct bytes node = node_rights_name(&user);
-    const struct bytes *selected = exchange_candidates_node(exchange);
     const unsigned kind = exchange->route.kind->builtin;
 
     return node.size > 0 && kind != KIND_CONFIG_MAP &&
-           (kind != KIND_POD || (selected != NULL && bytes_are_equal(*selected, node))) &&
+           (kind != KIND_POD || selects_node(exchange, node)) &&
            has_existed(&tenure, "nodes", VIEW_NO_NAMESPACE, node) &&
            exchange_is_node_authorized(exchange, tenure.now);
 }
@@ -173,6 +184,29 @@ bool past_access_list_reaches(struct exchange *exchange, uint64_t revision)
         return is_recent_or_permitted(exchange, revision);
     }
     return past_access_reaches(exchange, &action, revision) || has_held_as_node(exchange, revision);
+}
+
+bool past_access_hides_change(struct exchange *exchange, const struct change *change)
+{
+    return !past_access_list_reaches(exchange, change->revision - 1);
+}
+
+bool past_access_hides_cached_change(struct exchange *exchange, past_access_filter_fn is_watched)
+{
+    const struct feed_window *window = &exchange->shared->window;
+    struct feed_cursor cursor = exchange->watch.cursor;
+    const struct change *change;
+
+    if (past_access_list_reaches(exchange, exchange->watch.revision)) {
+        return false;
+    }
+    while (feed_window_next(window, &cursor, &change) == ERR_OK && change != NULL &&
+           change->revision <= feed_window_recent(window)) {
+        if (is_watched(exchange, change)) {
+            return past_access_hides_change(exchange, change);
+        }
+    }
+    return false;
 }
 
 void past_access_note_batch(struct exchange_shared *shared, const struct feed_batch *batch)
@@ -218,6 +252,16 @@ bool past_access_is_cluster_wide(struct exchange *exchange)
 
     return past_access_namespace(exchange).size == 0 ||
            may_everywhere(exchange, route->kind, route_verb_name(route->verb));
+}
+
+bool past_access_ends_watch(const struct exchange *exchange, const struct change *change)
+{
+    struct object_key key;
+
+    return change->after == NULL && exchange->watch.ends_with_namespace &&
+           object_key_decode(change_key(change), &key) == ERR_OK && key.group.size == 0 &&
+           text_is(key.resource, "namespaces") &&
+           bytes_are_equal(key.name, past_access_namespace(exchange));
 }
 
 struct bytes past_access_queue(const struct exchange *exchange)

@@ -37,6 +37,14 @@ void past_access_refuse(struct exchange *exchange);
  * minutes count. */
 bool past_access_list_reaches(struct exchange *exchange, uint64_t revision);
 
+/* A watch may resume at any revision, but must end before a change that this is true of. Ask before
+ * applying its label selector, which could otherwise probe for old labels. */
+bool past_access_hides_change(struct exchange *exchange, const struct change *change);
+
+/* Whether the watch cache has such a change of the watched objects after the watch's cursor. */
+typedef bool (*past_access_filter_fn)(const struct exchange *exchange, const struct change *change);
+bool past_access_hides_cached_change(struct exchange *exchange, past_access_filter_fn is_watched);
+
 /* Call for each batch of the feed. What a server applies late, because it was down or has just
  * joined, must not count as recent. */
 void past_access_note_batch(struct exchange_shared *shared, const struct feed_batch *batch);
@@ -56,6 +64,10 @@ bool past_access_allows(struct exchange *exchange, uint64_t revision, const stru
 /* Whether the request is not limited to a namespace, or the user may read its resource in all
  * namespaces. */
 bool past_access_is_cluster_wide(struct exchange *exchange);
+
+/* Whether the change deletes the namespace to which a watch is confined. The name may now pass to
+ * another tenant, whose objects this watch must not deliver. */
+bool past_access_ends_watch(const struct exchange *exchange, const struct change *change);
 
 /* The name under which the request's history queries are queued (server/history/past_host.h). The
  * service accounts of a namespace share one, because a tenant can create any number of them. */
