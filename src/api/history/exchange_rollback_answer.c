@@ -239,8 +239,8 @@ static void require_access(
         const struct bytes namespace =
             step->kind->builtin == KIND_NAMESPACE ? step->key.name : step->key.namespace;
 
-        if ((i == 0 || !bytes_are_equal(namespace, last)) &&
-            !breakage_access_require(access, namespace, response)) {
+        if ((i == 0 || step->kind != step[-1].kind || !bytes_are_equal(namespace, last)) &&
+            !breakage_access_require(access, step->kind, namespace, response)) {
             return;
         }
         last = namespace;

@@ -21,16 +21,20 @@ static const enum builtin kinds[] = {KIND_DEPLOYMENT, KIND_POD, KIND_SERVICE, KI
     KIND_RUNTIME_CLASS, KIND_VALIDATING_ADMISSION_POLICY, KIND_VALIDATING_WEBHOOK_CONFIGURATION,
     KIND_MUTATING_WEBHOOK_CONFIGURATION, KIND_API_SERVICE};
 
-/* The kinds through which a change can break its own namespace. The role `view` has them all. */
-static bool is_essential(const struct schema_kind *kind)
+/* Whether a change of the kind `changed` can break its own namespace through objects of `kind`. The
+ * role `view` has all of these but roles and bindings. */
+static bool is_essential(const struct schema_kind *kind, const struct schema_kind *changed)
 {
-    return kind->is_namespaced && kind->builtin != KIND_SECRET && kind->builtin != KIND_ROLE &&
-           kind->builtin != KIND_ROLE_BINDING;
+    if (kind->builtin == KIND_ROLE || kind->builtin == KIND_ROLE_BINDING) {
+        return strcmp(kind->group, changed->group) == 0;
+    }
+    return kind->is_namespaced && kind->builtin != KIND_SECRET;
 }
 
-/* The resources that the user may not read in `namespace`, or cluster-wide if that is empty. */
+/* The resources that the user may not read in `namespace`, or cluster-wide if that is empty. With
+ * `changed`, only the essential ones. */
 static struct bytes list_denied(
-    const struct breakage_access *access, struct bytes namespace, bool is_essential_only)
+    const struct breakage_access *access, struct bytes namespace, const struct schema_kind *changed)
 {
     struct bytes names = bytes_of_string("");
     uint32_t count = 0;
@@ -42,7 +46,8 @@ static struct bytes list_denied(
         struct object_key_bytes encoded;
 
         key.namespace = namespace;
-        if ((is_essential_only ? is_essential(kind) : kind->is_namespaced || namespace.size == 0) &&
+        if ((changed != NULL ? is_essential(kind, changed)
+                             : kind->is_namespaced || namespace.size == 0) &&
             object_key_encode(&key, &encoded) == ERR_OK &&
             !access->may_read(access->data, object_key_bytes_of(&encoded)) &&
             ++count <= NAMES_SHOWN) {
@@ -58,7 +63,7 @@ static struct bytes list_denied(
 static void describe(const struct breakage_access *access, const char *where,
     struct bytes namespace, struct doc *omitted)
 {
-    const struct bytes denied = list_denied(access, namespace, false);
+    const struct bytes denied = list_denied(access, namespace, NULL);
 
     if (denied.size > 0) {
         tree_append(access->tree, omitted,
@@ -97,10 +102,10 @@ static struct doc copy_omissions(struct tree *tree, const struct doc *answer)
     return earlier != NULL ? tree_shallow(tree, earlier) : doc_array();
 }
 
-bool breakage_access_require(
-    const struct breakage_access *access, struct bytes namespace, struct doc *answer)
+bool breakage_access_require(const struct breakage_access *access,
+    const struct schema_kind *changed, struct bytes namespace, struct doc *answer)
 {
-    const struct bytes denied = list_denied(access, namespace, true);
+    const struct bytes denied = list_denied(access, namespace, changed);
     struct doc omitted;
 
     if (denied.size == 0) {

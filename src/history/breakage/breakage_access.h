@@ -8,6 +8,7 @@
 #ifndef HISTORY_BREAKAGE_BREAKAGE_ACCESS_H
 #define HISTORY_BREAKAGE_BREAKAGE_ACCESS_H
 
+#include "schema/schema.h"
 #include "schema/tree.h"
 
 struct breakage_access {
@@ -19,8 +20,8 @@ struct breakage_access {
 /* Whether the user may read the workloads, Services and the like that a change in `namespace`, or
  * of a cluster-wide object if that is empty, could break. If not, append a statement with
  * BREAKAGE_UNREADABLE_REASON to "notChecked" in `answer`. */
-bool breakage_access_require(
-    const struct breakage_access *access, struct bytes namespace, struct doc *answer);
+bool breakage_access_require(const struct breakage_access *access,
+    const struct schema_kind *changed, struct bytes namespace, struct doc *answer);
 
 /* Append statements to "notChecked" in `answer`: one for each of the `namespaces`, an array
  * of names, in which something cannot be read, and one for the rest of the cluster. Failures are

@@ -140,14 +140,14 @@ bool breakage_has_plugin_policies(struct breakage_state *state, struct bytes nam
 __attribute__((format(printf, 3, 4))) void breakage_report(
     struct breakage_state *state, struct breakage_finding finding, const char *format, ...);
 
-/* -- breakage_references.c --------------------------------------------------------------------- */
-
-void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent);
-
 /* In a dry run, report that the subject refers to an object, or to its `part`, that the user may
  * not read, whether or not it exists. Like any finding, that is listed only if the reference is
  * new. */
 void breakage_check_readable(struct breakage_state *state, struct bytes key, struct bytes part);
+
+/* -- breakage_references.c --------------------------------------------------------------------- */
+
+void breakage_report_missing(struct breakage_state *state, struct bytes key, bool is_latent);
 void breakage_check_references(
     struct breakage_state *state, const struct breakage_workload *workload);
 void breakage_check_claim(struct breakage_state *state, const struct object *claim);

@@ -18,27 +18,6 @@ void breakage_report_missing(struct breakage_state *state, struct bytes key, boo
         "%s does not exist%s", breakage_name(state, key), doubt);
 }
 
-void breakage_check_readable(struct breakage_state *state, struct bytes key, struct bytes part)
-{
-    struct breakage *breakage = state->breakage;
-    const char *name;
-
-    if (!breakage->request.is_dry_run || key.size == 0 ||
-        breakage_get(&breakage->before, breakage->subject) ==
-            breakage_get(&breakage->after, breakage->subject) ||
-        breakage->request.may_read_keys(breakage->request.data, key)) {
-        return;
-    }
-    name = breakage_name(state, key);
-    breakage_report(state,
-        (struct breakage_finding){.check = BREAKAGE_UNREADABLE_CHECK,
-            .detail = text_format(
-                &breakage->scratch, "%s%s%.*s", name, part.size > 0 ? "/" : "", TEXT_OF(part)),
-            .is_latent = true,
-            .is_uncertain = true},
-        "it refers to %s, which you may not get", name);
-}
-
 static bool is_removed(struct breakage_state *state, struct bytes key)
 {
     return breakage_get(state, key) == NULL && breakage_existed(state, key);

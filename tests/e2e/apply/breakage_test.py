@@ -252,7 +252,8 @@ def lost_api_access_names_the_last_use(cluster):
                    edit("deployment/idle", POD + "automountServiceAccountToken", False)], *STRICT)
     cluster.apply([role("roles", "* escalate", "roles", "rolebindings", "deployments"),
                    binding("eve", "roles", "eve")], "-n", "shop")
-    has(cluster.apply([reader], *CHECK, *cluster.login("eve")), "No use was found")
+    has(cluster.apply([reader], *CHECK, *cluster.login("eve"), code=1), "No use was found",
+        "where a check needs get on pods")
 
 
 def the_client_asks_the_registry(cluster):
@@ -296,8 +297,8 @@ def findings_name_only_what_the_user_may_get(cluster):
     guess = edit("deployment/api", MAIN + "env", [secret_key("login", "guess")])
     for user, change in ("ann", RENAMED_KEY), ("bob", guess):
         cluster.apply([change], *CHECK, code=1)
-        text = cluster.apply([change], *CHECK, *cluster.login(user))
-        expect("would break" not in text, text)
+        text = cluster.apply([change], *CHECK, *cluster.login(user), code=1)
+        expect("would break" not in text and "you may not read all" in text, text)
 
 
 def a_mirror_checks_a_change_and_writes_nothing(cluster):

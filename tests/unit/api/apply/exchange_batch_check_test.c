@@ -91,6 +91,9 @@ TEST_WITH(a_change_cannot_be_checked_without_the_workloads_beside_it, setup, acc
     grant_view();
     check(SETTINGS);
     assert_false(is_unreadable());
+    (void)grant_in_shop(RULE("get", "roles"));
+    check(SETTINGS ", {apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: r}}");
+    assert_says("where a check needs get on rolebindings", true);
     (void)grant_everywhere(RULE("get", "storageclasses"));
     check(
         "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: s}, provisioner: p}");
