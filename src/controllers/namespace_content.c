@@ -10,7 +10,6 @@
 #include "controllers/roster.h"
 #include "controllers/status/finalizer_counts.h"
 #include "controllers/status/status_condition.h"
-#include "schema/apply/client_side_apply.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/fork.h"
@@ -367,19 +366,8 @@ static void release(struct emptying *emptying)
     }
 }
 
-static bool is_applied(const struct doc *namespace)
-{
-    FOR_EACH (entry, GET_LIST(namespace, Object.metadata.managedFields)) {
-        if (TEXT_IS(entry, ManagedFieldsEntry.operation, "Apply")) {
-            return true;
-        }
-    }
-    return tree_text(GET(namespace, Object.metadata.annotations), CLIENT_SIDE_APPLY_ANNOTATION)
-               .size > 0;
-}
-
 /* When to start emptying the namespace; 0 means now. `kubectl delete -f` deletes a manifest's
- * namespace first, and fails if the other objects are then gone. Kubernetes always waits. */
+ * namespace first, and fails if the other objects are then gone. Kubernetes waits as long. */
 static uint64_t delayed_until(const struct doc *namespace, uint64_t now_ms)
 {
     const uint64_t start_ms =
@@ -387,9 +375,7 @@ static uint64_t delayed_until(const struct doc *namespace, uint64_t now_ms)
         DELAY_MS;
 
     /* A timestamp from a clock that is far ahead must not hold up the deletion. */
-    return start_ms > now_ms && start_ms - now_ms <= 2 * (uint64_t)DELAY_MS && is_applied(namespace)
-               ? start_ms
-               : 0;
+    return start_ms > now_ms && start_ms - now_ms <= 2 * (uint64_t)DELAY_MS ? start_ms : 0;
 }
 
 static enum err react(const struct reactor_input *input, struct reaction *out_reaction)
@@ -431,7 +417,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor namespace_content_reactor = {.name = "namespace-controller",
-    .version = 7,
+    .version = 8,
     .simulation = REACTOR_JUMPING,
     .on_change = on_change,
     .react = react};

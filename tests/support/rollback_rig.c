@@ -75,6 +75,9 @@ void rollback_rig_delete(const char *object)
 
     request("DELETE", url_of(object, false, &name), "Content-Type: application/json\r\n",
         "{\"propagationPolicy\":\"Background\"}", 200);
+    if (text_begins(bytes_of_string(object), "namespaces/")) {
+        api_rig_run_for(&rollback_rig.api, 5000); /* Its controller waits that long. */
+    }
 }
 
 const char *rollback_rig_field(const char *object, const char *path)

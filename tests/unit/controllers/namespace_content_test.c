@@ -180,15 +180,15 @@ static void however_much_comes_too_late_all_of_it_goes(void **cmocka_state)
 }
 
 /* Returns how many seconds a ConfigMap outlives the deletion of its namespace. */
-static unsigned seconds_until_emptied(const char *deleted, const char *metadata)
+static unsigned seconds_until_emptied(const char *deleted)
 {
     char yaml[512];
     unsigned seconds = 0;
 
     (void)snprintf(yaml, sizeof yaml,
         "{apiVersion: v1, kind: Namespace, metadata: {name: going, deletionTimestamp: "
-        "'2023-11-14T%sZ', %s}, spec: {finalizers: [kubernetes]}, status: {phase: Terminating}}",
-        deleted, metadata);
+        "'2023-11-14T%sZ'}, spec: {finalizers: [kubernetes]}, status: {phase: Terminating}}",
+        deleted);
     crew_rig_put(&rig, yaml);
     crew_rig_put(&rig, "{apiVersion: v1, kind: ConfigMap, metadata: {name: m, namespace: going}}");
     crew_rig_settle(&rig);
@@ -199,16 +199,11 @@ static unsigned seconds_until_emptied(const char *deleted, const char *metadata)
 }
 
 /* The rig's clock starts at 22:13:20. */
-static void an_applied_namespace_leaves_kubectl_time_to_delete_the_rest(void **cmocka_state)
+static void a_namespace_leaves_kubectl_time_to_delete_the_rest(void **cmocka_state)
 {
-    const char *client_side = "annotations: {kubectl.kubernetes.io/last-applied-configuration: x}";
-    const char *server_side = "managedFields: [{manager: m, operation: Apply}]";
-
     (void)cmocka_state;
-    assert_int_equal(seconds_until_emptied("22:13:20", "labels: {a: b}"), 0);
-    assert_int_equal(seconds_until_emptied("22:13:20", client_side), 5);
-    assert_int_equal(seconds_until_emptied("22:13:25", server_side), 5);
-    assert_int_equal(seconds_until_emptied("23:00:00", client_side), 0);
+    assert_int_equal(seconds_until_emptied("22:13:20"), 5);
+    assert_int_equal(seconds_until_emptied("23:00:00"), 0);
 }
 
 int main(void)
@@ -217,7 +212,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_namespace_goes_with_what_is_in_it_and_leaves_the_others),
         TEST(what_is_held_holds_the_namespace_which_says_so),
-        TEST(an_applied_namespace_leaves_kubectl_time_to_delete_the_rest),
+        TEST(a_namespace_leaves_kubectl_time_to_delete_the_rest),
         TEST(remaining_resources_are_sorted_by_name),
         TEST(pods_end_before_what_they_use_goes),
         TEST(what_comes_too_late_goes_as_well),
