@@ -97,14 +97,19 @@ static void check_names(
 
 static void check_object_name(struct issues *issues, const struct doc *object)
 {
-    struct location at = location_field(NULL, "metadata.name");
-    struct bytes name = GET_TEXT(object, CustomResourceDefinition.metadata.name);
+    static const char *const paths[] = {"metadata.name", "metadata.generateName"};
     struct bytes expected = text_format(issues->arena, "%.*s.%.*s",
         TEXT_OF(GET_TEXT(object, CustomResourceDefinition.spec.names.plural)),
         TEXT_OF(GET_TEXT(object, CustomResourceDefinition.spec.group)));
 
-    if (name.size > 0 && !bytes_are_equal(name, expected)) {
-        issues_invalid_text(issues, &at, name, "must be spec.names.plural+\".\"+spec.group");
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        struct location at = location_field(NULL, paths[i]);
+        struct bytes name = i == 0 ? GET_TEXT(object, Object.metadata.name)
+                                   : GET_TEXT(object, Object.metadata.generateName);
+
+        if (name.size > 0 && !bytes_are_equal(name, expected)) {
+            issues_invalid_text(issues, &at, name, "must be spec.names.plural+\".\"+spec.group");
+        }
     }
 }
 
