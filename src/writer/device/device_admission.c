@@ -122,6 +122,25 @@ static void check_versions(const struct doc *slice, struct issues *issues)
     }
 }
 
+static void check_new_allocation(const struct admission *admission)
+{
+    const struct location at = location_field(NULL, "status.allocation.devices.results");
+
+    if (HAS(admission->old, ResourceResourceClaim.status.allocation)) {
+        return;
+    }
+    FOR_EACH_AT (result, item,
+        GET_LIST(admission->object, ResourceResourceClaim.status.allocation.devices.results), &at) {
+        if (GET_BOOL(result, DeviceRequestAllocationResult.adminAccess)) {
+            if (!allows_admin_access(admission)) {
+                issues_forbidden(&admission->writing->issues,
+                    PATH_TO(&item, DeviceRequestAllocationResult.adminAccess), ADMIN_ACCESS_DETAIL);
+            }
+            return;
+        }
+    }
+}
+
 enum err device_admission_check(const struct admission *admission)
 {
     struct issues *issues = &admission->writing->issues;
@@ -129,6 +148,9 @@ enum err device_admission_check(const struct admission *admission)
     const struct doc *after = GET(admission->object, Object.spec);
     const struct location *spec = PATH_TO(NULL, Object.spec);
 
+    if (admission->kind->builtin == KIND_RESOURCE_CLAIM && admission->old != NULL) {
+        check_new_allocation(admission);
+    }
     if (before != NULL && after != NULL && doc_is_equal(before, after)) {
         return issues->err;
     }
@@ -246,8 +268,6 @@ enum err device_admission_allocate(const struct admission *admission)
     for (uint32_t i = 0; i < results->count; i++) {
         if (!GET_BOOL(&results->elements[i], DeviceRequestAllocationResult.adminAccess)) {
             TRY(reserve_device(admission->writing, &results->elements[i]));
-        } else if (!allows_admin_access(admission)) {
-            TRY(admission_forbid(admission, bytes_of_string(ADMIN_ACCESS_DETAIL)));
         }
     }
     return ERR_OK;

@@ -68,3 +68,17 @@ TEST_WITH(a_driver_changes_only_its_devices_on_its_node, set_up, rig_teardown)
               "resourceNames: [b.io]");
     rig_patch(200, STATUS, ACCOUNT("n2"), own);
 }
+
+TEST_WITH(an_allocation_with_admin_access_needs_the_label_of_the_namespace, set_up, rig_teardown)
+{
+    static const char allocation[] =
+        "{status: {allocation: {devices: {results: [{request: r, adminAccess: true, " DEVICE(
+            "a.io") "}]}}}}";
+
+    assert_string_equal(
+        case_field(rig_patch(422, STATUS, "", allocation), "details.causes.0.field"),
+        "status.allocation.devices.results[0].adminAccess");
+    rig_patch(200, "/api/v1/namespaces/one", "",
+        "{metadata: {labels: {resource.kubernetes.io/admin-access: 'true'}}}");
+    rig_patch(200, STATUS, "", allocation);
+}
