@@ -139,3 +139,5 @@
   match: ['^openapi PriorityClass.value => is not required']
 - version: PreferClose is deprecated
   match: ['^warns Service/.* => adds .*PreferClose.* is deprecated']
+- version: The resources of a suspended Job's containers may change
+  match: ['^(accepts|causes) Job/manual \S+ spec.template.spec.containers.0.resources\S*=.* => (422 .*spec.template: .*field is immutable|lacks spec.template FieldValueInvalid)']
