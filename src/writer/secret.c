@@ -6,6 +6,7 @@
 #include "base/doc_msgpack.h"
 #include "base/doc_walk.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
@@ -31,6 +32,7 @@ struct visit {
     const struct seal_key *key;     /* Used for encryption. */
     const struct secret_keys *keys; /* Used for decryption. */
     const struct doc *known;        /* The source of secret_fill(), or a mask. */
+    bool visits_manifests; /* Also the annotations that are not encrypted, but may have values. */
     void (*on_value)(struct visit *visit, struct bytes place, struct doc *value);
 };
 
@@ -84,6 +86,19 @@ bool secret_is_in_doc(const struct doc *doc)
     return false;
 }
 
+/* "H4sI" and "UEsDB" begin gzip and zip data in base64. */
+bool secret_may_be_manifest(struct bytes text)
+{
+    return (text_begins(text, "{") && !text_is(text, "{}")) || text_begins(text, "H4sI") ||
+           text_begins(text, "UEsDB") || text_contains(text, "kind: Secret");
+}
+
+static bool is_manifest_or_blank(const struct doc *value)
+{
+    return value->type == DOC_STRING &&
+           (secret_may_be_manifest(doc_bytes(value)) || text_is(doc_bytes(value), "{}"));
+}
+
 static void visit_value(
     struct visit *visit, const char *member, struct bytes name, struct doc *value)
 {
@@ -108,7 +123,6 @@ static enum err visit_all(struct visit *visit, const struct doc *object, struct 
     struct doc *data = tree_member(&result, "data");
     struct doc *metadata = tree_member(&result, "metadata");
     struct doc *annotations = NULL;
-    struct doc *last_applied;
 
     if (visit->part == SECRET_ALL && data != NULL && data->type == DOC_OBJECT) {
         *data = tree_shallow(tree, data);
@@ -122,9 +136,15 @@ static enum err visit_all(struct visit *visit, const struct doc *object, struct 
     }
     if (annotations != NULL) {
         *annotations = tree_shallow(tree, annotations);
-        last_applied = tree_member(annotations, LAST_APPLIED);
-        if (last_applied != NULL && tree->err == ERR_OK) {
-            visit_value(visit, "annotations/", bytes_of_string(LAST_APPLIED), last_applied);
+    }
+    for (uint32_t i = 0; tree->err == ERR_OK && annotations != NULL &&
+                         annotations->type == DOC_OBJECT && i < annotations->count;
+         i++) {
+        struct doc_member *member = &annotations->members[i];
+
+        if (text_is(doc_key(member), LAST_APPLIED) ||
+            (visit->visits_manifests && is_manifest_or_blank(&member->value))) {
+            visit_value(visit, "annotations/", doc_key(member), &member->value);
         }
     }
     *out_object = result;
@@ -366,7 +386,7 @@ enum err secret_open(const struct secret_keys *keys, const uint8_t uid[OBJECT_UI
 
 /* -- Placeholders for forks -------------------------------------------------------------------- */
 
-/* The last-applied annotation must remain JSON, so it becomes an empty object. */
+/* An annotation may have to remain JSON, so it becomes an empty object. */
 static void blank_value(struct visit *visit, struct bytes place, struct doc *value)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = VALUE_MAX};
@@ -393,7 +413,7 @@ static void blank_value(struct visit *visit, struct bytes place, struct doc *val
 enum err secret_blank(const struct doc *object, struct arena *arena, struct doc *out_object)
 {
     static const uint8_t no_uid[OBJECT_UID_SIZE];
-    struct visit visit = {.uid = no_uid, .on_value = blank_value};
+    struct visit visit = {.uid = no_uid, .visits_manifests = true, .on_value = blank_value};
 
     tree_init(&visit.tree, arena);
     return visit_all(&visit, object, out_object);
@@ -424,10 +444,10 @@ static void fill_value(struct visit *visit, struct bytes place, struct doc *valu
     if (value->type != DOC_STRING) {
         return;
     }
-    /* "{}" is the placeholder for the last-applied annotation. */
+    /* "{}" is the placeholder for an annotation. */
     if (text_begins(name, "annotations/")) {
-        known =
-            doc_get(GET(visit->known, Object.metadata.annotations), bytes_of_string(LAST_APPLIED));
+        known = doc_get(GET(visit->known, Object.metadata.annotations),
+            bytes_of(name.base + strlen("annotations/"), name.size - strlen("annotations/")));
         *value = text_is(doc_bytes(value), "{}") && known != NULL ? *known : *value;
         return;
     }
@@ -445,7 +465,8 @@ enum err secret_fill(
     const struct doc *object, const struct doc *known, struct arena *arena, struct doc *out_object)
 {
     static const uint8_t no_uid[OBJECT_UID_SIZE];
-    struct visit visit = {.uid = no_uid, .known = known, .on_value = fill_value};
+    struct visit visit = {
+        .uid = no_uid, .known = known, .visits_manifests = true, .on_value = fill_value};
 
     tree_init(&visit.tree, arena);
     return visit_all(&visit, object, out_object);

@@ -53,6 +53,10 @@ bool secret_is_public(const struct object_key *key);
 bool secret_is_in_object(const struct schema_kind *kind, const struct object *object);
 bool secret_is_in_doc(const struct doc *doc);
 
+/* Whether an annotation looks like a copy of a manifest, which would have a Secret's values. Tools
+ * such as kapp store one as JSON or YAML, or compressed and in base64. */
+bool secret_may_be_manifest(struct bytes text);
+
 enum secret_part { SECRET_ALL, SECRET_METADATA };
 
 /* Copy `object` with its secret values encrypted and bound to `uid`. ERR_TOO_BIG, ERR_NO_MEMORY. */
@@ -79,7 +83,8 @@ MUST_USE enum err secret_open_part(const struct secret_keys *keys, enum secret_p
 MUST_USE enum err secret_open(const struct secret_keys *keys, const uint8_t uid[OBJECT_UID_SIZE],
     const struct doc *object, struct arena *arena, struct doc *out_object);
 
-/* `object` with SECRET_BLANK in place of all values. ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* `object` with SECRET_BLANK in place of all values, and "{}" in place of annotations that may be
+ * manifests. ERR_TOO_BIG, ERR_NO_MEMORY. */
 #define SECRET_BLANK "replaced in this fork"
 MUST_USE enum err secret_blank(
     const struct doc *object, struct arena *arena, struct doc *out_object);

@@ -51,6 +51,11 @@ struct copy_builder {
  * is finished at the entry that it has reached. */
 MUST_USE enum err copy_builder_run(const struct copy_builder *builder, struct error *error);
 
+/* Add the redactions that erase manifests from the Secrets in `log`, whose archive ends at entry
+ * `last`, and must have applied `redactions` already (copy_create_secrets.c). */
+MUST_USE enum err copy_builder_find_manifests(const struct past_log *log, uint64_t last,
+    struct backup_redactions *redactions, bool *out_is_found);
+
 /* -- Derived data (copy_create_index.c) ------------------------------------------------------- */
 
 /* Store `view` as the historical snapshot at entry `index`. Returns its size in `out_size`. */

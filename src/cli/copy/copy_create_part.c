@@ -456,11 +456,13 @@ static enum err sign(struct building *building)
 
 static enum err apply_redactions(struct building *building)
 {
-    const struct backup_redactions *redactions = building->builder->redactions;
+    struct backup_redactions *redactions = building->builder->redactions;
     struct copy_record *record = building->record;
     char digest[COPY_DIGEST_SIZE];
 
+    copy_redactions_drop_later(redactions, record->end.index);
     TRY(copy_redactions_save(redactions, building->env, building->dir, building->error));
+    copy_tail_deinit(&building->tail);
     TRY(copy_redactions_attach(redactions, record->end.time_ms, &building->tail, &building->log));
     copy_redactions_digest(redactions, &record->end, digest);
     if (strcmp(digest, record->erased) != 0) {
@@ -469,6 +471,15 @@ static enum err apply_redactions(struct building *building)
         memcpy(record->erased, digest, sizeof digest);
     }
     return ERR_OK;
+}
+
+static enum err erase_manifests(struct building *building)
+{
+    bool is_found = false;
+
+    TRY(copy_builder_find_manifests(
+        &building->log, building->mark.index, building->builder->redactions, &is_found));
+    return is_found ? apply_redactions(building) : ERR_OK;
 }
 
 /* The replaced parts follow this one, so no other record moves that is still to be built. */
@@ -500,6 +511,8 @@ static enum err update(struct building *building)
     TRY(find_end(building));
     TRY(apply_redactions(building));
     TRY(save_manifest(building));
+    TRY(erase_manifests(building));
+    TRY(save_manifest(building));
     TRY(record->begin.revision == 0 ? find_begin(building) : ERR_OK);
     TRY(save_manifest(building));
     fprintf(stderr, "%s: indexing\n", building->dir);
@@ -514,12 +527,26 @@ static enum err update(struct building *building)
     return building->failure.code;
 }
 
+/* A part that an earlier release has finished may have some. */
+static enum err has_manifests(const struct building *finished, bool *out_is_found)
+{
+    AUTO(building_deinit) struct building building = {.log.ops = ops};
+    struct backup_redactions *redactions = finished->builder->redactions;
+    const struct past_point *end = &finished->record->end;
+
+    TRY(archive_lmdb_open_fixed(
+        finished->env, finished->dir, &building.log.archive, finished->error));
+    TRY(copy_redactions_attach(redactions, end->time_ms, &building.tail, &building.log));
+    return copy_builder_find_manifests(&building.log, end->index, redactions, out_is_found);
+}
+
 static enum err is_current(struct building *building, bool *out_is_current)
 {
     const struct copy_builder *builder = building->builder;
     const struct copy_record *record = building->record;
     const struct when *to = builder->to;
     char digest[COPY_DIGEST_SIZE];
+    bool is_found = false;
 
     *out_is_current = false;
     if (record->digest[0] == '\0' || builder->plan.kept != 0 ||
@@ -529,7 +556,10 @@ static enum err is_current(struct building *building, bool *out_is_current)
     }
     TRY(read_later(building, record->end.index));
     copy_redactions_digest(builder->redactions, &record->end, digest);
-    *out_is_current = strcmp(digest, record->erased) == 0;
+    if (strcmp(digest, record->erased) == 0) {
+        TRY(has_manifests(building, &is_found));
+        *out_is_current = !is_found;
+    }
     return ERR_OK;
 }
 

@@ -210,6 +210,14 @@ enum err redaction_plan_backup(struct redaction *redaction, const struct past_lo
     return run_on_backup(redaction, log, scan_anew);
 }
 
+enum err redaction_plan_manifests(struct redaction *redaction)
+{
+    TRY(redaction_select_manifests(redaction));
+    return redaction->values.values.count > 0
+               ? redaction_plan_backup(redaction, redaction->options.log)
+               : ERR_OK;
+}
+
 bool redaction_may_show(struct redaction *redaction, struct bytes text)
 {
     const struct value_search search = {.values = &redaction->values,

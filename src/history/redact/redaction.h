@@ -35,13 +35,14 @@
 struct redaction_options {
     const struct past_log *log;
     struct bytes value;
-    struct bytes key;      /* The object's encoded key. */
-    struct bytes fields;   /* Keys or paths, separated by commas. */
-    uint64_t to;           /* Only values that the object had up to this revision; 0: any. */
-    bool keeps_live;       /* Skip live objects that still contain one of the values. */
-    bool has_replacements; /* The cluster's storage format supports replacements and masks. */
-    bool is_exhaustive;    /* Decode and replay every entry: slower, with the same result. */
-    size_t round_size;     /* Bytes of replacements and copies in one round; 0: no limit. */
+    struct bytes key;       /* The object's encoded key. */
+    struct bytes fields;    /* Keys or paths, separated by commas. */
+    uint64_t to;            /* Only values that the object had up to this revision; 0: any. */
+    bool selects_manifests; /* Only for redaction_plan_manifests(). */
+    bool keeps_live;        /* Skip live objects that still contain one of the values. */
+    bool has_replacements;  /* The cluster's storage format supports replacements and masks. */
+    bool is_exhaustive;     /* Decode and replay every entry: slower, with the same result. */
+    size_t round_size;      /* Bytes of replacements and copies in one round; 0: no limit. */
     value_search_gunzip_fn gunzip;
     /* Return the encryption key with this ID in `view`, or NULL if it is unavailable. */
     const struct seal_key *(*find_key)(void *data, const struct view *view, const uint8_t *id);
@@ -142,6 +143,10 @@ MUST_USE enum err redaction_select_backup(struct redaction *redaction, const str
 /* Replace the plan by one for the same values in a backup's log, in a single round. Its last state
  * is a past one, so it gets masks too. Errors as replay_apply(), and ERR_TOO_BIG. */
 MUST_USE enum err redaction_plan_backup(struct redaction *redaction, const struct past_log *log);
+
+/* Plan to erase the manifests in the annotations of Secrets (secret_may_be_manifest()) from a log
+ * whose last state is a past one. Errors as redaction_plan_backup(). */
+MUST_USE enum err redaction_plan_manifests(struct redaction *redaction);
 
 /* Whether `text` is safe to print, because it contains none of the redacted values. */
 bool redaction_may_show(struct redaction *redaction, struct bytes text);

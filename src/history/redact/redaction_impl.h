@@ -20,11 +20,15 @@ static inline bool redaction_is_specific(const struct redaction *redaction)
     return redaction->options.value.size > 0 || redaction->options.fields.size > 0;
 }
 
+/* Whether the encoded key is that of a Secret. */
+bool redaction_is_secret(struct bytes encoded);
+
 /* Whether the options allow erasing from the object with this key. */
 static inline bool redaction_may_erase(const struct redaction *redaction, struct bytes key)
 {
     return !value_set_has(&redaction->kept, key) &&
-           (redaction_is_specific(redaction) || bytes_are_equal(key, redaction->options.key));
+           (redaction_is_specific(redaction) || bytes_are_equal(key, redaction->options.key) ||
+               (redaction->options.selects_manifests && redaction_is_secret(key)));
 }
 
 static inline bool redaction_edits_text(const struct operation *operation)
@@ -116,6 +120,9 @@ MUST_USE enum err redaction_lines_find(struct redaction_lines *lines,
 
 /* Fill `values` from the object's versions (redaction_select.c). */
 MUST_USE enum err redaction_select(struct redaction *redaction, struct error *error);
+
+/* Fill `values` from the annotations of all Secrets (redaction_manifests.c). */
+MUST_USE enum err redaction_select_manifests(struct redaction *redaction);
 
 /* Add the copies of `values` to the plan (redaction_scan.c). ERR_TOO_BIG. */
 MUST_USE enum err redaction_scan(struct redaction *redaction);

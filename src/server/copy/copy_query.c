@@ -75,6 +75,7 @@ static enum err ask_part(struct copy_run *run, size_t position,
     TRY(run->tree.err);
     query.log = &log;
     query.omissions = omissions;
+    query.flags |= question->request.secrets ? 0 : QUERY_SECRET_METADATA;
     if (query.types == NULL || position + 1 < run->copy->count) {
         TRY(query_read_types(&log, &types));
         query.types = types;

@@ -120,6 +120,18 @@ enum err copy_redactions_inherit(
     return ERR_OK;
 }
 
+void copy_redactions_drop_later(struct backup_redactions *redactions, uint64_t last)
+{
+    const struct backup_redaction *item;
+    uint32_t cursor = 0;
+
+    while ((item = backup_redactions_next(&redactions->entries, &cursor)) != NULL) {
+        if (item->index > last) {
+            (void)map_remove(&redactions->entries, bytes_of(&item->index, sizeof item->index));
+        }
+    }
+}
+
 /* The sum does not depend on the order of the maps. */
 void copy_redactions_digest(const struct backup_redactions *redactions,
     const struct past_point *end, char out_digest[COPY_DIGEST_SIZE])

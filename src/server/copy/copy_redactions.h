@@ -34,6 +34,9 @@ MUST_USE enum err copy_redactions_save(const struct backup_redactions *redaction
 MUST_USE enum err copy_redactions_inherit(
     struct backup_redactions *redactions, const struct backup_redactions *later, uint64_t shared);
 
+/* Forget those of the entries after `last`, whose replacements are no part of the copy. */
+void copy_redactions_drop_later(struct backup_redactions *redactions, uint64_t last);
+
 /* A hash of those that concern the log up to `end`; empty if none does. */
 void copy_redactions_digest(const struct backup_redactions *redactions,
     const struct past_point *end, char out_digest[COPY_DIGEST_SIZE]);

@@ -12,6 +12,7 @@
 #include "security/pki.h"
 #include "state/mirror.h"
 #include "state/object_custom.h"
+#include "writer/secret.h"
 
 enum {
     VALUE_MAX = 4 << 20,
@@ -28,8 +29,7 @@ static bool contains(struct bytes text, struct bytes part)
     return part.size >= SEARCHED_MIN && memmem(text.base, text.size, part.base, part.size) != NULL;
 }
 
-/* Whether an annotation may contain the Secret's values. Some tools store a copy of what they
- * applied, as JSON or as gzip in base64. */
+/* Whether an annotation may contain the Secret's values. */
 static bool may_reveal(const struct doc_member *annotation, const struct doc *data)
 {
     AUTO(pki_secret_deinit) struct buffer plain = {.size_max = VALUE_MAX};
@@ -40,7 +40,7 @@ static bool may_reveal(const struct doc_member *annotation, const struct doc *da
     }
     text = doc_bytes(&annotation->value);
     if (text_is(doc_key(annotation), "kubectl.kubernetes.io/last-applied-configuration") ||
-        text_begins(text, "{") || text_begins(text, "H4sI")) {
+        secret_may_be_manifest(text)) {
         return true;
     }
     for (uint32_t i = 0; i < tree_count(data); i++) {

@@ -375,6 +375,67 @@ def redaction(cluster):
         expect([value_at(copy, one) for one in (leaked, clean)] == [PLACEHOLDER, "clean"], "/at")
 
 
+def secret_manifests(cluster):
+    """As kapp does, an annotation has the Secret's manifest. The copy's files must not."""
+    values = []
+
+    def annotate(name, is_new=False, lines=0):
+        values.append(os.urandom(24).hex())
+        padding = "".join(f"  line-{one}: {'x' * 60}\n" for one in range(lines))
+        manifest = (f"kind: Secret\nstringData:\n  password: {values[-1]}\n{padding}" if lines
+                    else json.dumps({"stringData": {"password": values[-1]}}))
+        metadata = {"name": name, "annotations": {"kapp.k14s.io/original": manifest,
+                                                  "team": f"{team}-{len(values)}"}}
+        with cluster.connect(1) as client:
+            client.ask(*(("POST", SECRETS) if is_new else ("PUT", f"{SECRETS}/{name}")),
+                       {"metadata": metadata, "data": {"other": "MTIzNA=="}})
+        return manifest
+
+    def check(copy):
+        found = [at for at, one in enumerate(values) if file_search.has_value(copy, one)]
+        expect(not found, f"{copy} has the values number {found}")
+        cluster.verify(copy)
+        shown = cluster.query("history", "secret/db", "-p", copy=copy).stdout
+        expect("secret/db" in shown and team not in shown, shown)
+
+    cluster.begin()
+    team, late = os.urandom(24).hex(), cluster.folder + "/late"
+    annotate("db", is_new=True)
+    annotate("large", is_new=True, lines=500)
+    cluster.snapshot()
+    start = write(cluster, 1, "app", "first")
+    annotate("db")
+    annotate("large", lines=500)
+    wait_until_shipped(cluster, 1)
+    cluster.extend()
+    cluster.extend("--since", start, copy=late)
+    check(cluster.copy)
+    check(late)
+    expect(file_search.has_value(cluster.copy, team), "other annotations stay")
+    before = hashes(cluster.copy)
+    cluster.extend()
+    expect(hashes(cluster.copy) == before, "nothing is left to erase")
+
+    # The replacements of a redaction in the cluster have the manifests again.
+    erased, team = team, os.urandom(24).hex()
+    annotate("db")
+    annotate("large")
+    cluster.command("redact", "--value-stdin", "--yes", "--data", cluster.data(1), input=erased)
+    values.append(erased)
+    wait_until_shipped(cluster, 1)
+    for copy in cluster.copy, late, cluster.folder + "/new":
+        cluster.extend(copy=copy)
+        check(copy)
+    cluster.extend("--to", start, copy=cluster.folder + "/short")
+    check(cluster.folder + "/short")
+
+    write(cluster, 1, "app", annotate("db"))
+    wait_until_shipped(cluster, 1)
+    cluster.extend()
+    expect(values[-1] in cluster.query("history", "configmap/app", "-p").stdout,
+           "an annotation cannot erase the history of other kinds")
+
+
 def gap(cluster):
     cluster.begin()
     first = write(cluster, 1, "app", "first")
@@ -514,8 +575,8 @@ def disk_rollback(cluster):
 
 def main():
     enter()
-    for case in selection.chosen([same_answers, no_power, tampering, period, redaction, gap,
-                                  restore, disk_rollback], sys.argv[2:]):
+    for case in selection.chosen([same_answers, no_power, tampering, period, redaction,
+                                  secret_manifests, gap, restore, disk_rollback], sys.argv[2:]):
         with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:
             case(cluster)
 

@@ -4,6 +4,7 @@
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/doc_msgpack.h"
+#include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
 #include "support/golden_file.h"
@@ -146,6 +147,26 @@ TEST_WITH(an_object_shows_whether_one_key_encrypted_all_its_values, set_up, tear
     mixed = tree_shallow(&tree, &fixture->object);
     tree_set(&tree, &mixed, "data", *tree_at(&fixture->sealed, "data"));
     assert_false(secret_is_sealed(&mixed, seal_key_id(fixture->key)));
+}
+
+TEST_WITH(a_manifest_in_any_annotation_gets_a_placeholder, set_up, tear_down)
+{
+    static const char *const manifests[] = {"{\"stringData\":{\"password\":\"hunter2\"}}",
+        "apiVersion: v1\nkind: Secret\nstringData: {password: hunter2}\n", "H4sIAAAAAAAA",
+        "UEsDBBQACAAI"};
+    struct fixture *fixture = *cmocka_state;
+    struct tree tree = {.arena = &fixture->arena};
+    struct doc *annotations = tree_member(tree_member(&fixture->object, "metadata"), "annotations");
+    struct doc blank, filled;
+
+    for (size_t i = 0; i < sizeof manifests / sizeof manifests[0]; i++) {
+        tree_set(&tree, annotations, "original", doc_text(manifests[i]));
+        assert_int_equal(secret_blank(&fixture->object, &fixture->arena, &blank), ERR_OK);
+        assert_true(text_is(tree_text(tree_at(&blank, "metadata.annotations"), "original"), "{}"));
+        assert_true(text_is(tree_text(tree_at(&blank, "metadata.annotations"), "note"), "x"));
+        assert_int_equal(secret_fill(&blank, &fixture->object, &fixture->arena, &filled), ERR_OK);
+        assert_true(doc_is_equal(&filled, &fixture->object));
+    }
 }
 
 /* A fork gets placeholders, which are later replaced by the real values. */
