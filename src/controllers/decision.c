@@ -2,11 +2,14 @@
 #include "controllers/decision.h"
 
 #include "base/text.h"
+#include "base/try.h"
 #include "base/uuid.h"
 #include "controllers/common/controller_manager.h"
 #include "schema/builtin.h"
+#include "schema/field/field.h"
 #include "schema/schema_decode.h"
 #include "state/object_doc.h"
+#include "writer/admission/dynamic/admission_write.h"
 #include "writer/batch/identical_pods.h"
 #include "writer/metadata.h"
 
@@ -95,6 +98,28 @@ static enum err find(
                : ERR_CONFLICT;
 }
 
+/* A controller may change a pod and delete it in one write. Kubernetes sends the DELETE last, so
+ * policies and webhooks see the new status. */
+static enum err change_and_delete(
+    struct writing *writing, const struct writing_change *change, struct doc *wanted)
+{
+    const struct removal_options options = {.grace_seconds = REMOVAL_GRACE_DEFAULT,
+        .now = (int64_t)(writing->source.now_ms / MS_PER_S)};
+    const bool was_admitted = writing->source.caller.is_admitted;
+    struct doc seen = tree_shallow(&writing->tree, change->old);
+    enum err err;
+
+    if (HAS(wanted, Pod.status)) {
+        SET_FIELD(&writing->tree, &seen, Pod.status, *GET(wanted, Pod.status));
+    }
+    TRY(writing->tree.err);
+    TRY(admission_write_delete(writing, change->kind, &options, &seen));
+    writing->source.caller.is_admitted = true;
+    err = writing_change(writing, change, wanted);
+    writing->source.caller.is_admitted = was_admitted;
+    return err;
+}
+
 static enum err update(
     struct writing *writing, const struct decision *decision, struct decision_refusal *out_refusal)
 {
@@ -112,9 +137,13 @@ static enum err update(
         err = schema_decode(decision->schema->object, &decision->doc, arena, &wanted, NULL, NULL);
     }
     if (err == ERR_OK) {
+        const bool deletes = decision->schema->builtin == KIND_POD &&
+                             HAS(&wanted, Object.metadata.deletionTimestamp) &&
+                             !HAS(&old, Object.metadata.deletionTimestamp);
+
         change.before = object;
         writing->field_manager = controller_manager_of(writing, decision->schema, &old, &wanted);
-        err = writing_change(writing, &change, &wanted);
+        err = (deletes ? change_and_delete : writing_change)(writing, &change, &wanted);
         writing->field_manager = (struct field_manager){0};
         tell_refusal(writing, decision, err, out_refusal);
     }

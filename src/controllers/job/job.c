@@ -314,7 +314,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor job_reactor = {.name = "job-controller",
-    .version = 7,
+    .version = 8,
     .on_change = on_change,
     .react = react,
     .forget = key_cache_forget};

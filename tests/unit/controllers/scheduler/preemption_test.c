@@ -116,6 +116,56 @@ TEST(a_pod_preempts_one_of_lower_priority)
     scheduler_rig_deinit(&rig);
 }
 
+static void deny(struct scheduler_rig *rig, const char *operation, const char *allowed)
+{
+    const struct bytes policy = text_format(&rig->arena,
+        "{'apiVersion':'admissionregistration.k8s.io/v1','kind':'ValidatingAdmissionPolicy',"
+        "'metadata':{'name':'keep'},'spec':{'matchConstraints':{'resourceRules':[{'apiGroups':[''],"
+        "'apiVersions':['v1'],'operations':['%s'],'resources':['pods']}]},"
+        "'validations':[{'expression':'%s','message':'it must finish'}]}}",
+        operation, allowed);
+
+    assert_int_equal(
+        paper_cluster_create(&rig->cluster, repeated_text(&rig->arena, (const char *)policy.base)),
+        ERR_OK);
+    assert_int_equal(
+        paper_cluster_create(&rig->cluster,
+            repeated_text(&rig->arena, "{'apiVersion':'admissionregistration.k8s.io/"
+                                       "v1','kind':'ValidatingAdmissionPolicyBinding',"
+                                       "'metadata':{'name':'keep'},'spec':{'policyName':'keep','"
+                                       "validationActions':['Deny']}}")),
+        ERR_OK);
+}
+
+/* kube-scheduler patches the victim's status, and then sends a DELETE. */
+TEST(policies_see_a_preemption_as_a_deletion)
+{
+    static const struct {
+        const char *operation, *allowed;
+        bool is_preempted;
+    } cases[] = {{"DELETE", "false", false}, {"UPDATE", "false", true},
+        {"DELETE", "oldObject.status.conditions.exists(one, has(one.reason))", true}};
+    struct scheduler_rig rig;
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        scheduler_rig_init(&rig, 1);
+        scheduler_rig_add_node(&rig, "n1", 1000, 1000, "", "");
+        scheduler_rig_add_pod(&rig, "low", "", "{\"cpu\":\"1\"}", "");
+        deny(&rig, cases[i].operation, cases[i].allowed);
+        scheduler_rig_add_pod(&rig, "high", "", "{\"cpu\":\"1\"}", of_priority(10, ""));
+        assert_int_equal(is_leaving(&rig, "low"), cases[i].is_preempted);
+        assert_int_equal(has_event(&rig, "low", "FailedReconcile",
+                             "pods \"low\" is forbidden: ValidatingAdmissionPolicy 'keep' with "
+                             "binding 'keep' denied request: it must finish"),
+            !cases[i].is_preempted);
+        scheduler_rig_add_pod(&rig, "small", "", "{}", "");
+        scheduler_rig_assert(&rig, "small", "n1", NULL);
+        assert_int_equal(rig.cluster.failures == 0, cases[i].is_preempted);
+        rig.cluster.failures = 0;
+        scheduler_rig_deinit(&rig);
+    }
+}
+
 /* No other pod gets the preempted capacity, before or after the victims are gone. */
 TEST(freed_capacity_is_reserved_for_the_preemptor)
 {
