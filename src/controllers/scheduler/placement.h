@@ -29,7 +29,7 @@
 #define PLACEMENT_SHARE_MAX (4u << 20)     /* Of one namespace, when all are read. */
 #define PLACEMENT_SIZE_MAX                                                                         \
     (32u << 20)                  /* In all; then each further namespace gets one pod's size. */
-#define PLACEMENT_PORTS_MAX 1024 /* Host ports of such a pod. */
+#define PLACEMENT_PORTS_MAX 1024 /* Host ports of such a pod. With that many it takes all. */
 
 /* Places of the resources that everything has; others follow as they are met. CPU counts in
  * thousandths, all others in units. */
@@ -254,6 +254,10 @@ MUST_USE enum err placement_terms_read(const struct doc *list, bool is_weighted,
 /* Whether the term speaks of pods of that kin. */
 bool placement_term_matches(const struct placement *placement, const struct placement_term *term,
     const struct placement_kin *kin);
+
+/* Whether it may, though that cannot be checked because the kin is cut. */
+bool placement_term_is_unchecked(const struct placement *placement,
+    const struct placement_term *term, const struct placement_kin *kin);
 
 /* Whether it can speak of pods in other namespaces than that of who has it. */
 bool placement_term_is_wide(const struct placement_term *term);

@@ -89,14 +89,26 @@ bool placement_term_is_wide(const struct placement_term *term)
     return tree_count(term->namespaces) > 0 || term->has_selector;
 }
 
+static bool covers_namespace(
+    const struct placement *placement, const struct placement_term *term, struct bytes namespace)
+{
+    if (!placement_term_is_wide(term)) {
+        return bytes_are_equal(namespace, term->own_namespace);
+    }
+    return placement_is_named(term->namespaces, namespace) ||
+           (term->has_selector && is_namespace_selected(placement, term, namespace));
+}
+
 bool placement_term_matches(const struct placement *placement, const struct placement_term *term,
     const struct placement_kin *kin)
 {
-    bool is_near = bytes_are_equal(kin->namespace, term->own_namespace);
+    return covers_namespace(placement, term, kin->namespace) &&
+           label_selector_matches(&term->selector, kin->labels);
+}
 
-    if (placement_term_is_wide(term)) {
-        is_near = placement_is_named(term->namespaces, kin->namespace) ||
-                  (term->has_selector && is_namespace_selected(placement, term, kin->namespace));
-    }
-    return is_near && label_selector_matches(&term->selector, kin->labels);
+bool placement_term_is_unchecked(const struct placement *placement,
+    const struct placement_term *term, const struct placement_kin *kin)
+{
+    return kin->is_cut && !term->selector.selects_nothing &&
+           covers_namespace(placement, term, kin->namespace);
 }

@@ -75,9 +75,25 @@ static enum err read_budget(
         GET(&doc, PodDisruptionBudget.spec.selector), arena, &out_budget->selector);
 }
 
+/* `unread` is the namespace's budget for this purpose, or NULL. Returns it. */
+static struct preemption_budget *add_unread(
+    struct preemption *preemption, struct preemption_budget *unread, const struct object *object)
+{
+    const int64_t allowed = object_peek_int(object, "status", "disruptionsAllowed");
+
+    if (unread == NULL) {
+        unread = &preemption->budgets[preemption->budgets_count++];
+        *unread = (struct preemption_budget){
+            .namespace = lookup_key(object).namespace, .allowed = allowed, .is_unread = true};
+    }
+    unread->allowed = allowed < unread->allowed ? allowed : unread->allowed;
+    return unread;
+}
+
 static enum err read_budgets(struct preemption *preemption)
 {
     struct placement *placement = preemption->search->placement;
+    struct preemption_budget *unread = NULL;
     struct view_list list;
     struct object *object;
     struct bytes namespace = bytes_of(NULL, 0);
@@ -98,10 +114,12 @@ static enum err read_budgets(struct preemption *preemption)
 
         if (!bytes_are_equal(lookup_key(object).namespace, namespace)) {
             namespace = lookup_key(object).namespace;
+            unread = NULL;
             left = total < BUDGETS_SIZE_MAX ? BUDGETS_SHARE_MAX : BUDGETS_SHARE_MIN;
         }
         if (size > PLACEMENT_POD_SIZE_MAX || size + BUDGET_COST > left) {
-            continue; /* Preemption honours budgets on a best-effort basis. */
+            unread = add_unread(preemption, unread, object);
+            continue;
         }
         left -= size + BUDGET_COST;
         total += size + BUDGET_COST;
@@ -116,9 +134,9 @@ static enum err read_budgets(struct preemption *preemption)
 
 static bool is_selected(const struct preemption_budget *budget, const struct placement_kin *kin)
 {
-    return budget->selector.count > 0 && tree_count(kin->labels) > 0 &&
-           bytes_are_equal(budget->namespace, kin->namespace) &&
-           label_selector_matches(&budget->selector, kin->labels);
+    return tree_count(kin->labels) > 0 && bytes_are_equal(budget->namespace, kin->namespace) &&
+           (budget->is_unread || (budget->selector.count > 0 &&
+                                     label_selector_matches(&budget->selector, kin->labels)));
 }
 
 /* Mark the pods whose preemption, in this order, would violate a budget. */

@@ -25,6 +25,7 @@ struct preemption_budget {
     struct label_selector selector;
     int64_t allowed; /* The disruptions that are still allowed. */
     int64_t left;    /* A working copy of `allowed` while a node is tried. */
+    bool is_unread;  /* It stands for those beyond the limits, and selects the whole namespace. */
 };
 
 struct preemption_victim {

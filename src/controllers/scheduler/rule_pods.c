@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "controllers/scheduler/rule.h"
 
+#include "base/try.h"
 #include "controllers/scheduler/node_cache.h"
 #include "schema/tree.h"
+
+#define REQUIRED_APART "podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution"
 
 /* Terms of the pod, and how many pods they speak of at each value of their label. */
 struct counted {
@@ -13,10 +16,11 @@ struct counted {
 
 struct affinity {
     struct counted attracted, repelled;
-    int64_t *preferences; /* Of each node; NULL: none. */
-    int64_t *refused;     /* Each node: by how many pods that are there; NULL: none is. */
-    uint32_t companions;  /* Pods anywhere that it wants to be with. */
-    bool is_own;          /* It wants to be with pods like itself: the first one goes anywhere. */
+    int64_t *preferences;     /* Of each node; NULL: none. */
+    int64_t *refused;         /* Each node: by how many pods that are there; NULL: none is. */
+    struct counted unchecked; /* The terms of `repelled`, for pods that are cut; or no terms. */
+    uint32_t companions;      /* Pods anywhere that it wants to be with. */
+    bool is_own; /* It wants to be with pods like itself: the first one goes anywhere. */
 };
 
 static const struct doc *terms_at(const struct rule_search *search, const char *which)
@@ -108,15 +112,30 @@ static void count_companions(struct affinity *affinity, const struct placement_k
     }
 }
 
-static enum err count_repelled(
-    struct rule_search *search, struct counted *repelled, uint32_t term, bool is_wide)
+/* The pod keeps away from those whose labels are beyond the limits. */
+static enum err count_unchecked(
+    struct rule_search *search, struct counted *unchecked, uint32_t term, struct placement_kin *kin)
 {
+    if (unchecked->terms.count == 0) {
+        TRY(read_counted(search, terms_at(search, REQUIRED_APART), unchecked));
+    }
+    TRY(placement_find_places(search->placement, kin));
+    count_kin(unchecked, term, kin, 1);
+    return ERR_OK;
+}
+
+static enum err count_repelled(
+    struct rule_search *search, struct affinity *affinity, uint32_t term, bool is_wide)
+{
+    struct counted *repelled = &affinity->repelled;
     struct placement_walk walk;
     struct placement_kin *kin;
     enum err err = walk_kins(search, &repelled->terms.items[term], is_wide, &walk);
 
     while (err == ERR_OK && (kin = placement_next_kin(&walk)) != NULL) {
-        if (placement_term_matches(search->placement, &repelled->terms.items[term], kin)) {
+        if (placement_term_is_unchecked(search->placement, &repelled->terms.items[term], kin)) {
+            err = count_unchecked(search, &affinity->unchecked, term, kin);
+        } else if (placement_term_matches(search->placement, &repelled->terms.items[term], kin)) {
             err = placement_find_places(search->placement, kin);
             count_kin(repelled, term, kin, 1);
         }
@@ -133,14 +152,14 @@ static enum err count_pods(struct rule_search *search, struct affinity *affinity
     enum err err = ERR_OK;
 
     for (uint32_t i = 0; i < repelled->terms.count && err == ERR_OK; i++) {
-        err = count_repelled(search, repelled, i, is_wide);
+        err = count_repelled(search, affinity, i, is_wide);
     }
     if (err != ERR_OK || attracted->terms.count == 0) {
         return err;
     }
     err = walk_kins(search, &attracted->terms.items[0], is_wide, &walk);
     while (err == ERR_OK && (kin = placement_next_kin(&walk)) != NULL) {
-        if (!kin->is_expected && matches_all(search, &attracted->terms, kin)) {
+        if (!kin->is_expected && !kin->is_cut && matches_all(search, &attracted->terms, kin)) {
             err = placement_find_places(search->placement, kin);
             count_companions(affinity, kin, 1);
         }
@@ -303,9 +322,7 @@ static enum err prepare(struct rule_search *search, void **out_state)
         terms_at(search, "podAffinity.requiredDuringSchedulingIgnoredDuringExecution"),
         &affinity->attracted);
     if (err == ERR_OK) {
-        err = read_counted(search,
-            terms_at(search, "podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution"),
-            &affinity->repelled);
+        err = read_counted(search, terms_at(search, REQUIRED_APART), &affinity->repelled);
     }
     if (err == ERR_OK) {
         err = count_pods(search, affinity);
@@ -364,10 +381,8 @@ static bool is_attracted(const struct affinity *affinity, uint32_t node)
     return is_met || (affinity->is_own && affinity->companions == 0);
 }
 
-static bool is_repelled(const struct affinity *affinity, uint32_t node)
+static bool is_repelled(const struct counted *counted, uint32_t node)
 {
-    const struct counted *counted = &affinity->repelled;
-
     for (uint32_t i = 0; i < counted->terms.count; i++) {
         uint32_t place = counted->topologies[i]->places[node];
 
@@ -386,7 +401,10 @@ static void judge(const struct rule_search *search, const void *state, uint32_t 
     (void)search;
     if (!is_attracted(affinity, node)) {
         rule_refuse_finally(reasons, "node(s) didn't match pod affinity rules");
-    } else if (is_repelled(affinity, node)) {
+    } else if (is_repelled(&affinity->unchecked, node)) {
+        rule_refuse_finally(
+            reasons, "node(s) were near pods with too many labels to check anti-affinity");
+    } else if (is_repelled(&affinity->repelled, node)) {
         rule_refuse(reasons, "node(s) didn't match pod anti-affinity rules");
     } else if (affinity->refused != NULL && affinity->refused[node] > 0) {
         rule_refuse(reasons, "node(s) didn't satisfy existing pods anti-affinity rules");
@@ -423,6 +441,9 @@ static void add_events(
     retry_events_add(events, RETRY_EVENT_NAMESPACE);
     add_selected(&affinity->attracted.terms, events);
     add_selected(&affinity->repelled.terms, events);
+    if (affinity->unchecked.terms.count > 0) {
+        retry_events_add(events, RETRY_EVENT_POD);
+    }
     if (placement_walk_picky(search->placement, &search->pod->kin, &walk) != ERR_OK) {
         events->is_any = true;
         return;

@@ -10,6 +10,9 @@ static bool is_same_port(const struct footprint_port *a, const struct footprint_
 
 static bool conflicts(const struct placement_kin *a, const struct placement_kin *b)
 {
+    if (b->is_cut && b->ports_count == PLACEMENT_PORTS_MAX) {
+        return true; /* Its other ports were not read. */
+    }
     for (uint32_t i = 0; i < a->ports_count; i++) {
         for (uint32_t j = 0; j < b->ports_count; j++) {
             if (is_same_port(&a->ports[i], &b->ports[j])) {

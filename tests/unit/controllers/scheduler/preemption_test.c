@@ -272,15 +272,15 @@ static void put_large_budgets(
     }
 }
 
-TEST(the_budgets_that_preemption_reads_are_limited_per_namespace)
+TEST(a_budget_beyond_the_limits_still_protects_its_pods)
 {
     static const struct {
         int namespaces, each; /* Other namespaces, and the large budgets in each. */
         int own;              /* Large budgets before the one that protects the pod on n1. */
         bool is_large;        /* That one is large too. */
         const char *node;
-    } cases[] = {{0, 0, 3, true, "n2"}, {0, 0, 4, true, "n1"}, {1, 60, 0, true, "n2"},
-        {13, 4, 0, true, "n1"}, {13, 4, 0, false, "n2"}};
+    } cases[] = {{0, 0, 3, true, "n2"}, {0, 0, 4, true, "n2"}, {1, 60, 0, true, "n2"},
+        {13, 4, 0, true, "n2"}, {13, 4, 0, false, "n2"}};
     struct scheduler_rig rig;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -6,7 +6,9 @@
 
 #include <cmocka.h>
 
+#include "base/text.h"
 #include "support/dice.h"
+#include "support/repeated.h"
 #include "support/scheduler_rig.h"
 
 /* Each rule alone, on small clusters. */
@@ -212,6 +214,47 @@ static const char *affinity(const char *which, const char *app, const char *key)
         "\"labelSelector\":{\"matchLabels\":{\"app\":\"%s\"}},\"topologyKey\":\"%s\"}]}},",
         which, app, key);
     return text;
+}
+
+/* A pod on n1 whose labels, with app=db, exceed 64 KiB. */
+static void add_oversized(struct scheduler_rig *rig, const char *ports)
+{
+    const struct bytes pattern = text_format(&rig->arena,
+        "{'kind':'Pod','apiVersion':'v1','metadata':{'name':'large','namespace':'default','labels':"
+        "{'app':'db',<2000:'label-#':'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa'>}},'spec':{'nodeName':'n1',"
+        "'containers':[{'name':'c','image':'i','ports':[%s]}]}}",
+        ports);
+
+    assert_int_equal(
+        paper_cluster_create(&rig->cluster, repeated_text(&rig->arena, (const char *)pattern.base)),
+        ERR_OK);
+}
+
+static void what_cannot_be_checked_counts_as_a_conflict(void **cmocka_state)
+{
+#define APART(namespace)                                                                           \
+    "\"affinity\":{\"podAntiAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":[{"     \
+    "\"labelSelector\":{\"matchLabels\":{\"app\":\"db\"}},\"topologyKey\":\"zone\","               \
+    "\"namespaces\":[\"" namespace "\"]}]}},"
+    struct scheduler_rig rig;
+
+    (void)cmocka_state;
+    scheduler_rig_init(&rig, 1);
+    scheduler_rig_add_node(&rig, "n1", 1000, 1000, "\"zone\":\"a\",", "");
+    add_oversized(&rig, "<1100:{'hostPort':#,'containerPort':#}>");
+    add_port(&rig, "port", "\"hostPort\":1100");
+    scheduler_rig_assert(&rig, "port", NULL,
+        "0/1 nodes are available: 1 node(s) didn't have free ports for the requested pod ports.");
+    scheduler_rig_add_pod(&rig, "apart", "", "{}", APART("default"));
+    scheduler_rig_assert(&rig, "apart", NULL,
+        "0/1 nodes are available: 1 node(s) were near pods with too many labels to check "
+        "anti-affinity.");
+    scheduler_rig_add_pod(&rig, "unrelated", "", "{}", APART("other"));
+    scheduler_rig_assert(&rig, "unrelated", "n1", NULL);
+    scheduler_rig_add_node(&rig, "n2", 1000, 1000, "\"zone\":\"b\",", "");
+    paper_cluster_settle(&rig.cluster);
+    scheduler_rig_assert(&rig, "apart", "n2", NULL);
+    scheduler_rig_deinit(&rig);
 }
 
 static void pods_keep_together_and_apart(void **cmocka_state)
@@ -427,6 +470,7 @@ int main(void)
         cmocka_unit_test(a_node_that_is_not_ready_or_cordoned_takes_none),
         cmocka_unit_test(nodes_are_selected_and_preferred_by_label),
         cmocka_unit_test(a_port_of_a_node_is_given_once),
+        cmocka_unit_test(what_cannot_be_checked_counts_as_a_conflict),
         cmocka_unit_test(pods_keep_together_and_apart),
         cmocka_unit_test(pods_spread_evenly_where_they_must),
         cmocka_unit_test(pods_that_are_there_draw_others_or_keep_them_off),
