@@ -176,26 +176,32 @@ bool pod_admission_matches_node(const struct pod_admission *gate, const struct p
 
 /* -- Host ports -------------------------------------------------------------------------------- */
 
-enum { HOST_PORTS_MAX = 1024 };
+/* Pods that need more comparisons of ports count as conflicting. */
+enum { COMPARISONS_MAX = 1 << 20 };
+
+struct port_walk {
+    const struct pod_spec *spec;
+    uint32_t container, port;
+};
 
 /* Like the scheduler, ignore the ports of init containers other than sidecars. */
-static uint32_t list_host_ports(const struct pod_spec *spec, const struct doc **out_ports)
+static const struct doc *next_host_port(struct port_walk *walk)
 {
-    uint32_t count = 0;
-
-    for (uint32_t i = 0; i < spec->count; i++) {
-        const struct pod_spec_container *container = &spec->containers[i];
+    for (; walk->container < walk->spec->count; walk->container++, walk->port = 0) {
+        const struct pod_spec_container *container = &walk->spec->containers[walk->container];
         const struct doc *ports = container->is_init && !container->is_sidecar
                                       ? NULL
                                       : GET(container->doc, Container.ports);
 
-        for (uint32_t k = 0; k < tree_count(ports) && count < HOST_PORTS_MAX; k++) {
-            if (GET_INT(&ports->elements[k], ContainerPort.hostPort) != 0) {
-                out_ports[count++] = &ports->elements[k];
+        while (walk->port < tree_count(ports)) {
+            const struct doc *port = &ports->elements[walk->port++];
+
+            if (GET_INT(port, ContainerPort.hostPort) != 0) {
+                return port;
             }
         }
     }
-    return count;
+    return NULL;
 }
 
 static bool is_any_address(struct bytes address)
@@ -215,17 +221,22 @@ static bool overlap(const struct doc *a, const struct doc *b)
 
 bool pod_admission_ports_conflict(const struct pod_spec *a, const struct pod_spec *b)
 {
-    const struct doc *of_a[HOST_PORTS_MAX], *of_b[HOST_PORTS_MAX];
-    uint32_t count = list_host_ports(a, of_a);
-    uint32_t other_count = count == 0 ? 0 : list_host_ports(b, of_b);
+    struct port_walk walk = {.spec = a};
+    const struct doc *port, *other;
+    uint32_t comparisons = 0;
 
-    for (uint32_t i = 0; i < count; i++) {
-        int64_t port = GET_INT(of_a[i], ContainerPort.hostPort);
+    while ((port = next_host_port(&walk)) != NULL) {
+        const int64_t number = GET_INT(port, ContainerPort.hostPort);
+        struct port_walk others = {.spec = b};
 
-        for (uint32_t k = 0; k < other_count; k++) {
-            if (port == GET_INT(of_b[k], ContainerPort.hostPort) && overlap(of_a[i], of_b[k])) {
+        while ((other = next_host_port(&others)) != NULL) {
+            if (++comparisons > COMPARISONS_MAX ||
+                (number == GET_INT(other, ContainerPort.hostPort) && overlap(port, other))) {
                 return true;
             }
+        }
+        if (comparisons == 0) {
+            break;
         }
     }
     return false;

@@ -29,7 +29,7 @@ const char *pod_admission_check(const struct pod_admission *gate, const struct p
 /* Whether the Node, if it is known, meets the pod's nodeSelector and required node affinity. */
 bool pod_admission_matches_node(const struct pod_admission *gate, const struct pod_spec *spec);
 
-/* Whether two pods ask for the same host port. Only the first 1,024 of each are compared. */
+/* Whether two pods ask for the same host port, or have too many to compare. */
 bool pod_admission_ports_conflict(const struct pod_spec *a, const struct pod_spec *b);
 
 #endif

@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "base/auto.h"
+#include "base/text.h"
+#include "support/repeated.h"
 #include "support/wire_vector.h"
 #include "unit/unit.h"
 
@@ -54,6 +56,34 @@ TEST(pods_that_the_node_cannot_run_are_rejected)
             reason == NULL ? "" : reason, cases[i].reason == NULL ? "" : cases[i].reason);
         assert_string_equal(message, cases[i].message);
     }
+}
+
+static bool ports_conflict(const char *first, const char *second)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = 16 << 20};
+    const char *const ports[] = {first, second};
+    struct pod_spec specs[2];
+    struct doc pods[2];
+
+    for (size_t i = 0; i < 2; i++) {
+        const struct bytes pattern = text_format(&arena,
+            "{'metadata':{'uid':'u','name':'p','namespace':'n'},"
+            "'spec':{'containers':[{'name':'a'},{'name':'b','ports':[%s]}]}}",
+            ports[i]);
+
+        pods[i] = wire_vector_json(repeated_text(&arena, (const char *)pattern.base), &arena);
+        assert_int_equal(pod_spec_read(&pods[i], &specs[i]), ERR_OK);
+    }
+    return pod_admission_ports_conflict(&specs[0], &specs[1]);
+}
+
+TEST(no_host_port_is_left_out_of_the_comparison)
+{
+    assert_true(ports_conflict("<2000:{'hostPort':#}>", "{'hostPort':2000}"));
+    assert_true(ports_conflict("{'hostPort':2000}", "<2000:{'hostPort':#}>"));
+    assert_false(ports_conflict("<2000:{'hostPort':#}>", "{'hostPort':2001}"));
+    assert_false(ports_conflict("<2000:{'hostPort':#}>", "{'containerPort':1}"));
+    assert_true(ports_conflict("<1100:{'hostPort':1}>", "<1100:{'hostPort':2}>"));
 }
 
 TEST(node_pressure_restricts_which_pods_are_admitted)
