@@ -259,7 +259,13 @@ def argo_cd(user):
 
 
 def argo_cd_hooks(user):
-    for event, is_applied in ("PostDelete", False), ("PreSync", True):
+    for event in "PreSync", "PostSync", "Sync,PostSync":
+        write(user, "input.yaml", [job("migrate:1", {"argocd.argoproj.io/hook": event}),
+                                   manifest("ConfigMap", "beside")])
+        user.run("reckon apply -f input.yaml -n " + user.namespace.name, fails=True)
+        expect("is an Argo CD hook (%s), which cannot run" % event in user.output, "a refusal")
+        expect(not user.cluster.find(user.key("ConfigMap", "beside")), "nothing is applied")
+    for event, is_applied in ("PostDelete", False), ("Sync", True):
         write(user, "input.yaml", [job("migrate:1", {"argocd.argoproj.io/hook": event})])
         user.run("reckon apply -f input.yaml -n " + user.namespace.name)
         expect("is an Argo CD hook (%s)" % event in user.output, "a warning")

@@ -175,6 +175,7 @@ static struct bytes identify(struct exchange *exchange, struct exchange_batch_do
     struct bytes version = GET_TEXT(document->object, Object.apiVersion);
     struct bytes kind = GET_TEXT(document->object, Object.kind);
     struct bytes hook = gitops_tracking_hook(GITOPS_HELM, document->object);
+    struct bytes phases = gitops_tracking_hook(GITOPS_ARGO_CD, document->object);
     struct rollback_scope *scope = &document->scope;
 
     scope->name = GET_TEXT(metadata, ObjectMeta.name);
@@ -194,6 +195,14 @@ static struct bytes identify(struct exchange *exchange, struct exchange_batch_do
             "is a Helm hook (%.*s), which cannot run within one atomic change: render the chart "
             "with --no-hooks",
             TEXT_OF(truncate_utf8(hook, NAME_SHOWN_MAX)));
+    }
+    if (batch->release.tool == GITOPS_NONE &&
+        (gitops_tracking_lists(GITOPS_ARGO_CD, phases, "PreSync") ||
+            gitops_tracking_lists(GITOPS_ARGO_CD, phases, "PostSync"))) {
+        return text_format(&exchange->arena,
+            "is an Argo CD hook (%.*s), which cannot run within one atomic change: run it in a "
+            "step of its own with kubectl, or remove the annotation argocd.argoproj.io/hook",
+            TEXT_OF(truncate_utf8(phases, NAME_SHOWN_MAX)));
     }
     if (!scope->kind->is_namespaced) {
         return bytes_of(NULL, 0);
@@ -361,7 +370,7 @@ static void warn_of_hook(struct exchange *exchange, const struct exchange_batch_
         exchange_batch_doubt(exchange, document,
             text_format(
                 &exchange->arena, "what this hook (%.*s) does is not predicted", TEXT_OF(events)));
-    } else if (document->is_skipped || (tool == GITOPS_NONE && events.size > 0)) {
+    } else if (document->is_skipped || (tool == GITOPS_NONE && text_is(events, "Sync"))) {
         exchange_batch_warn(exchange, document,
             text_format(&exchange->arena, "is %s hook (%.*s), %s",
                 tool == GITOPS_HELM ? "a Helm" : "an Argo CD", TEXT_OF(events),
