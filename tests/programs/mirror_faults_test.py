@@ -24,6 +24,7 @@ from tests.support import https, polling, seeds
 
 MANUAL = harness.HERE.parents[1] / "docs/getting-started/existing-cluster.md"
 NAMED_MIN = 0.9  # The share depends on how edits and faults overlap, and so on the load.
+CERTAIN_MIN = 0.65  # Of those. About a fifth of the edits show no field manager.
 PAUSE_MEAN_S = 0.25
 CALM_S = 3
 ALL = "/"
@@ -171,7 +172,7 @@ def report(run, mirror, end):
     print("%d edits in %d s: %s" % (
         sum(verdict.counts.values()), end - run.start,
         ", ".join("%d %s" % (count, name) for name, count in verdict.counts.most_common())))
-    print("%.1f%% are named, apart from gaps, lost audit events and no-op writes" % (
+    print("%.1f%% show one user, apart from gaps, lost audit events and no-op writes" % (
         100 * verdict.share_named()), *verdict.unnamed[:20], sep="\n  ")
     print("%d point-in-time answers, of which %d are marked as uncertain" % (
         len(verdict.answers), sum(one.is_marked for one in verdict.answers)))
@@ -239,6 +240,7 @@ def main():
             check_rollbacks(mirror)
         expect(not any(verdict.faults.values()), "none of: " + ", ".join(KINDS))
         expect(verdict.share_named() >= NAMED_MIN, "%d%% are named" % (100 * NAMED_MIN))
+        expect(verdict.share_certain() >= CERTAIN_MIN, "%d%% are certain" % (100 * CERTAIN_MIN))
         expect(not relay.refusals, "the mirror takes all audit events: %s" % relay.refusals[:3])
         expect(len(proxy.certificates) > 1 and proxy.codes[429], "renewals and throttling")
 

@@ -142,10 +142,8 @@ class Verdict:
             recorded = {}
             for who, before, indexes in self.changes_of(target):
                 edits = [target.edits[one] for one in indexes]
-                # At the level Metadata, nothing tells a no-op's event from the missing one.
-                if names_of(who) != {BYSTANDER} or not any(
-                        one.audit_id in lost or one.audit_id in held for one in edits):
-                    self.check_name(target, who, before, edits, losses)
+                self.check_name(target, who, before, edits, losses + [
+                    one for one in edits if one.audit_id in held])
                 self.revisions.update({(target.name, one): who["revision"] for one in indexes})
                 if indexes:
                     recorded[indexes[-1]] = who, len(indexes)
@@ -164,13 +162,15 @@ class Verdict:
                     self.counts["with candidates because of no-op writes"] += 1
                 elif names_of(who) == {edit.user}:
                     self.counts["named"] += 1
+                elif names_of(who) == {edit.user, "unknown"}:
+                    self.counts["with one candidate"] += 1
                 else:
                     self.counts["with candidates" if names_of(who) else "unnamed"] += 1
                     self.unnamed.append("%s: %s" % (describe(target, edit), who))
 
     def check_name(self, target, who, before, edits, losses):
         names = names_of(who)
-        if "unknown" in names:  # This candidate stands for the users whose events were lost.
+        if "unknown" in names:  # This candidate stands for the users whose events are missing.
             names |= {edit.user for edit in edits if edit in losses}
         if edits and names and not writers_of(before, edits) <= names:
             self.add("wrong names", "%s: %s" % (
@@ -179,7 +179,13 @@ class Verdict:
             self.add("wrong names", "a controller's write to %s: %s" % (target.name, who))
 
     def share_named(self):
-        return self.counts["named"] / max(self.counts["named"] + len(self.unnamed), 1)
+        """The share of edits whose user is the only one shown, as author or as candidate."""
+        shown = self.counts["named"] + self.counts["with one candidate"]
+        return shown / max(shown + len(self.unnamed), 1)
+
+    def share_certain(self):
+        return self.counts["named"] / max(
+            self.counts["named"] + self.counts["with one candidate"], 1)
 
     def check_answers(self):
         for answer in self.answers:

@@ -334,15 +334,21 @@ static uint64_t add_nameless(struct search *search, uint64_t chosen)
     return chosen;
 }
 
-static struct mirror_audit_author take_record(
-    const struct search *search, const struct mirror_audit_record *found, struct arena *arena)
+static void mark_matched(const struct search *search, const struct mirror_audit_record *found)
 {
-    struct mirror_audit_author author = {.has_expected = found->is_expected};
     struct mirror_audit_record *record = search->newest;
 
     for (unsigned i = 0; record != NULL && i < SEARCH_MAX; record = record->older, i++) {
         record->is_matched |= is_same_event(record, found);
     }
+}
+
+static struct mirror_audit_author take_record(
+    const struct search *search, const struct mirror_audit_record *found, struct arena *arena)
+{
+    struct mirror_audit_author author = {.has_expected = found->is_expected};
+
+    mark_matched(search, found);
     if (doc_msgpack_decode(found->packed, arena, &author.record, NULL) != ERR_OK) {
         author.record = doc_null();
     }
@@ -394,6 +400,15 @@ static bool are_known(const struct search *search, uint64_t chosen, struct arena
     return true;
 }
 
+/* Without a field manager, such as for a removal, any update of the last 30 seconds fits. A user's
+ * no-op would stand in for an event that is lost or late. */
+static bool is_guess(const struct search *search, const struct mirror_audit_record *found)
+{
+    const struct mirror_audit_write *own = &search->change.writes[search->change.own];
+
+    return own->type == MIRROR_AUDIT_UPDATE && own->manager == 0 && found->is_expected;
+}
+
 static struct mirror_audit_author decide(struct search *search, bool may_name, struct arena *arena)
 {
     const uint64_t rivals = keep_rivals(search);
@@ -419,6 +434,12 @@ static struct mirror_audit_author decide(struct search *search, bool may_name, s
     }
     for (uint32_t i = 0; i < search->count; i++) {
         is_unanimous &= (chosen & bit(i)) == 0 || is_same_user(found, search->records[i]);
+    }
+    if (is_guess(search, found)) {
+        if (is_unanimous) {
+            mark_matched(search, found);
+        }
+        return list_candidates(search, chosen, false, arena);
     }
     return is_unanimous ? take_record(search, found, arena)
                         : list_candidates(search, chosen, true, arena);

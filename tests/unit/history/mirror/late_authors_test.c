@@ -88,12 +88,12 @@ TEST(a_part_of_the_records_does_not_replace_the_complete_candidates)
     assert_int_equal(history_rig_write(&rig, &put, 1), ERR_OK);
     late_authors_init(&authors, &rig.log);
     record_candidates("[eve, unknown]");
-    assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 1 1", "eve"));
+    assert_true(is_by(&authors, "7 600200 0 0 600000 999 5 1 1", "eve"));
     record_candidates("[bob, ann]"); /* The event of eve came late. */
-    assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 1 1", "eve"));
+    assert_true(is_by(&authors, "7 600200 0 0 600000 999 5 1 1", "eve"));
     record_candidates("[eve, ann]");
-    assert_true(is_by(&authors, "7 600200 0 0 600000 999 0 1 1", ""));
-    assert_true(is_by(&authors, "8 600200 0 0 600000 999 0 1 1", "ann"));
+    assert_true(is_by(&authors, "7 600200 0 0 600000 999 5 1 1", ""));
+    assert_true(is_by(&authors, "8 600200 0 0 600000 999 5 1 1", "ann"));
     buffer_deinit(&recorded);
     late_authors_deinit(&authors);
     history_rig_deinit(&rig);

@@ -135,7 +135,26 @@ TEST(overlapping_requests_do_not_shift_the_alignment_to_a_no_op)
     add(&audit, "a", "change: update, user: ann, manager: flux, start: 9100, time: 9110", 9900);
     add(&audit, "a", "change: update, user: bob, manager: helm, start: 9090, time: 9120", 9900);
     add(&audit, "a", "change: update, user: eve, manager: flux, start: 9500, time: 9510", 9900);
-    assert_by(&audit, change, "ann?bob?eve?");
+    assert_by(&audit, change, "ann?bob?eve?unknown?");
+}
+
+/* The event of the removal may be lost, and that of eve be a no-op's. */
+TEST(a_change_without_a_field_manager_is_named_only_by_its_revision)
+{
+    AUTO(mirror_audit_deinit) struct mirror_audit audit = {0};
+    struct mirror_audit_change change = one_of(0, 1);
+
+    change.writes[0] = write_at(9, "");
+    mirror_audit_init(&audit, seed);
+    add(&audit, "a", "change: update, user: eve, manager: sync, time: 9100", 9900);
+    assert_by(&audit, change, "eve?unknown?");
+    add(&audit, "a", "change: update, user: ann, revision: 7, time: 9200", 9900);
+    assert_by(&audit, change, "ann");
+    add(&audit, "b", "change: update, user: 'system:node:a', time: 9100", 9900);
+    change.key.name = bytes_of_string("b");
+    assert_by(&audit, change, "system:node:a");
+    mirror_audit_expire(&audit, 300000);
+    assert_int_equal(audit.unmatched, 0);
 }
 
 TEST(sessions_of_a_shared_role_are_different_users)

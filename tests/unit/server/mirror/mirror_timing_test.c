@@ -64,7 +64,8 @@ static struct bytes author_of_second_removal(const struct mirror_skew *skew)
                          100100),
         ERR_OK);
     author = mirror_audit_find(&audit, &change, yaml_doc_arena());
-    return text_format(yaml_doc_arena(), "%.*s", TEXT_OF(tree_text(&author.record, "user")));
+    assert_int_equal(author.candidates.count, 2); /* The other one is "unknown". */
+    return text_format(yaml_doc_arena(), "%.*s", TEXT_OF(doc_bytes(author.candidates.elements)));
 }
 
 TEST(a_measured_skew_gives_an_undated_change_its_own_author)
