@@ -349,6 +349,11 @@ static enum err follow_schedule(struct visit *visit)
         err = try_start(visit, zone, last);
     }
     next = cron_next(&cron, zone, cron.every_s > 0 && last == 0 ? from : visit->now);
+    if (next == INT64_MAX && last == 0) {
+        record_event(visit, "InvalidSchedule", true,
+            "invalid schedule: no date in the next five years matches ",
+            GET_TEXT(visit->spec, CronJobSpec.schedule));
+    }
     visit->reaction->again_ms = next == INT64_MAX ? 0 : (uint64_t)next * MS_PER_S;
     return err;
 }
@@ -474,4 +479,4 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor cron_job_reactor = {
-    .name = "cronjob-controller", .version = 4, .on_change = on_change, .react = react};
+    .name = "cronjob-controller", .version = 5, .on_change = on_change, .react = react};

@@ -95,6 +95,16 @@ TEST_WITH(a_job_is_created_at_each_scheduled_time, setup, teardown)
     assert_string_equal(cron_job("status.lastScheduleTime"), "2026-03-28T15:00:00Z");
 }
 
+TEST_WITH(a_schedule_without_any_date_gets_a_warning, setup, teardown)
+{
+    put_cron_job("schedule: \"15 4 30 4 *\"");
+    assert_int_equal(crew_rig_count_events(&rig, "InvalidSchedule"), 0);
+    put_cron_job("schedule: \"15 4 29 2 *\"");
+    assert_int_equal(crew_rig_count_events(&rig, "InvalidSchedule"), 0);
+    put_cron_job("schedule: \"15 4 31 4 *\"");
+    assert_int_equal(crew_rig_count_events(&rig, "InvalidSchedule"), 1);
+}
+
 /* The Job exists, but lastScheduleTime does not record it. */
 TEST_WITH(a_scheduled_time_with_an_existing_job_is_not_repeated, setup, teardown)
 {
