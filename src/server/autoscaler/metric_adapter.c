@@ -25,6 +25,7 @@ enum {
     RENEW_TLS_MS = 60000, /* Picks up a new client certificate. */
     IDLE_MS = 30000,
     LIFE_MS = 300000, /* New connections use new certificates and new endpoints. */
+    RESENDS_MAX = 10,
     HTTP_OK = 200,
     HTTP_UNAUTHORIZED = 401
 };
@@ -47,7 +48,8 @@ struct metric_adapter {
     struct metric_adapter_options options;
     const char *name;
     struct lane quick, slow;
-    struct list idle; /* The most recently used connection first. */
+    struct list throttled; /* Requests that wait for the time that the adapter has named. */
+    struct list idle;      /* The most recently used connection first. */
     struct view *view;
     /* Where the APIService leads in that view. */
     bool is_resolved;
@@ -337,12 +339,43 @@ static void on_progress(void *data, struct http_reply *reply, struct buffer *bod
     }
 }
 
+/* Returns false if the request has had enough attempts. It must be detached. */
+static bool resend_later(struct metric_request *request, uint64_t pause_ms)
+{
+    if (request->resends == RESENDS_MAX ||
+        request->paused_ms + pause_ms > METRIC_ADAPTER_TIMEOUT_MS) {
+        return false;
+    }
+    request->resends++;
+    request->paused_ms += pause_ms;
+    request->resend_ms = now_of(request->adapter) + pause_ms;
+    request->sent_ms = 0;
+    list_push_back(&request->adapter->throttled, &request->link);
+    return true;
+}
+
+static void resume_throttled(struct metric_adapter *adapter, uint64_t now_ms)
+{
+    struct list *link = adapter->throttled.next;
+
+    while (link != &adapter->throttled) {
+        struct metric_request *request = LIST_ITEM(link, struct metric_request, link);
+
+        link = link->next;
+        if (request->resend_ms <= now_ms) {
+            list_remove(&request->link);
+            list_push_back(&lane_of(request)->waiting, &request->link);
+        }
+    }
+}
+
 static void read_response(struct metric_request *request)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = MEMORY_MAX};
     AUTO(buffer_deinit) struct buffer body = {0};
     struct api_connection *connection = request->connection->connection;
-    unsigned code = api_connection_reply(connection)->code;
+    const struct http_reply reply = *api_connection_reply(connection);
+    unsigned code = reply.code;
     struct doc doc = doc_null();
     struct bytes message;
     bool is_json;
@@ -352,6 +385,9 @@ static void read_response(struct metric_request *request)
     is_json = doc_json_decode(buffer_bytes(&body), &arena, &doc, NULL) == ERR_OK;
     /* After a 401, a new connection may have a certificate that the adapter accepts. */
     detach(request, code != HTTP_UNAUTHORIZED && api_connection_is_idle(connection));
+    if (http_reply_is_throttled(&reply) && resend_later(request, reply.retry_after_s * 1000)) {
+        return;
+    }
     if (code == HTTP_OK && is_json) {
         finish(request, &doc, bytes_of_string(""));
         return;
@@ -445,6 +481,7 @@ enum err metric_adapter_create(const struct metric_adapter_options *options, con
     adapter->name = name;
     init_lane(&adapter->quick, METRIC_ADAPTER_QUICK_MAX);
     init_lane(&adapter->slow, METRIC_ADAPTER_SLOW_MAX);
+    list_init(&adapter->throttled);
     list_init(&adapter->idle);
     arena_init(&adapter->arena, MEMORY_MAX);
     *out_adapter = adapter;
@@ -453,7 +490,8 @@ enum err metric_adapter_create(const struct metric_adapter_options *options, con
 
 static bool has_waiting(const struct metric_adapter *adapter)
 {
-    return !list_is_empty(&adapter->quick.waiting) || !list_is_empty(&adapter->slow.waiting);
+    return !list_is_empty(&adapter->quick.waiting) || !list_is_empty(&adapter->slow.waiting) ||
+           !list_is_empty(&adapter->throttled);
 }
 
 void metric_adapter_destroy(struct metric_adapter **pointer)
@@ -477,7 +515,8 @@ void metric_adapter_send(struct metric_adapter *adapter, struct metric_request *
 {
     CHECK(request->adapter == NULL);
     request->adapter = adapter;
-    request->sent_ms = 0;
+    request->sent_ms = request->paused_ms = 0;
+    request->resends = 0;
     list_push_back(&lane_of(request)->waiting, &request->link);
 }
 
@@ -500,6 +539,7 @@ bool metric_adapter_tick(struct metric_adapter *adapter, struct view *view)
 
     adapter->is_resolved = false;
     view_release(&adapter->view);
+    resume_throttled(adapter, now_ms);
     check_running(&adapter->slow, now_ms);
     check_running(&adapter->quick, now_ms);
     if (view == NULL) {

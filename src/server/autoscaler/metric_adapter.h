@@ -6,6 +6,9 @@
  * quick ones. A quick request that takes METRIC_ADAPTER_SLOW_MS becomes a slow one. If all
  * connections for those are in use while quick ones wait, it is aborted and queued again.
  *
+ * As in client-go, a request that gets 429 or 5xx with Retry-After is repeated up to 10 times, here
+ * only while its pauses end within METRIC_ADAPTER_TIMEOUT_MS. It holds no connection meanwhile.
+ *
  * Owner    create/destroy; requests belong to the caller.
  * Thread   loop thread.
  * Limit    METRIC_ADAPTER_QUICK_MAX and METRIC_ADAPTER_SLOW_MAX requests run at once. Any number
@@ -52,6 +55,9 @@ struct metric_request {
     struct list link;
     struct adapter_connection *connection;
     uint64_t started_ms;
+    uint64_t resend_ms; /* While it is throttled. */
+    uint64_t paused_ms; /* In all. */
+    unsigned resends;
     bool is_slow;
 };
 

@@ -13,6 +13,7 @@
 
 #define NAME "v1beta1.external.metrics.k8s.io"
 #define RESPONSE(code, size, body) "HTTP/1.1 " code " -\r\nContent-Length: " size "\r\n\r\n" body
+#define THROTTLED(seconds) "HTTP/1.1 429 -\r\nRetry-After: " seconds "\r\nContent-Length: 0\r\n\r\n"
 
 enum { PEERS_MAX = 4096, REQUESTS_MAX = 1024, TICK_MS = 50 };
 
@@ -32,7 +33,7 @@ static struct crew_rig rig;
 static struct env_sim *sim;
 static struct env_listener *listener;
 static struct metric_adapter *adapter;
-static unsigned peers_count, calls_count, open_count;
+static unsigned peers_count, calls_count, open_count, requests_count, throttled_count;
 static bool closes_next;
 static char huge[METRIC_ADAPTER_RESPONSE_MAX + 100];
 
@@ -52,7 +53,8 @@ static void on_read(void *data, enum err result, struct bytes chunk)
     static const char *const responses[][2] = {{"GET /quick ", RESPONSE("200", "2", "{}")},
         {"GET /status ", RESPONSE("500", "18", "{\"message\":\"down\"}")},
         {"GET /moved ", RESPONSE("302", "0", "")}, {"GET /text ", RESPONSE("200", "1", "x")},
-        {"GET /huge ", RESPONSE("200", "99999999", "")}};
+        {"GET /huge ", RESPONSE("200", "99999999", "")}, {"GET /busy ", THROTTLED("2")},
+        {"GET /closed ", THROTTLED("61")}, {"GET /refused ", RESPONSE("429", "0", "")}};
     struct peer *peer = data;
 
     if (result != ERR_OK || closes_next) {
@@ -67,6 +69,10 @@ static void on_read(void *data, enum err result, struct bytes chunk)
         return;
     }
     peer->size = 0;
+    if (requests_count++ < throttled_count) {
+        respond(peer, bytes_of_string(THROTTLED("2")));
+        return;
+    }
     for (size_t i = 0; i < sizeof responses / sizeof responses[0]; i++) {
         if (text_begins(bytes_of_string(peer->head), responses[i][0])) {
             respond(peer, bytes_of_string(responses[i][1]));
@@ -101,7 +107,7 @@ static int setup(void **cmocka_state)
     struct metric_adapter_options options = {.server_id = 7};
 
     (void)cmocka_state;
-    peers_count = calls_count = open_count = 0;
+    peers_count = calls_count = open_count = requests_count = throttled_count = 0;
     crew_rig_init(&rig, NULL, 0);
     crew_rig_put(&rig, "{apiVersion: v1, kind: Service, metadata: {name: a}, spec: {type: "
                        "ExternalName, externalName: adapter}}");
@@ -225,4 +231,27 @@ TEST_WITH(requests_that_hang_do_not_hold_up_the_others, setup, teardown)
         metric_adapter_send(adapter, &calls[i].request);
     }
     assert_in_range(await(send_request("/quick")), 0, TICK_MS);
+}
+
+/* The limits are those of client-go, rest/with_retry.go. */
+TEST_WITH(a_throttled_request_is_repeated_when_the_adapter_asks_for_it, setup, teardown)
+{
+    static const struct {
+        const char *path;
+        unsigned requests;
+    } failures[] = {{"/busy", 11}, {"/closed", 1}, {"/refused", 1}};
+    struct call *call;
+
+    throttled_count = 2;
+    call = send_request("/quick");
+    assert_in_range(await(call), 4000, 5000);
+    assert_string_equal(call->error, "");
+    throttled_count = 0;
+    for (size_t i = 0; i < sizeof failures / sizeof failures[0]; i++) {
+        requests_count = 0;
+        assert_string_equal(error_of(failures[i].path), "the adapter responded with status 429");
+        assert_int_equal(requests_count, failures[i].requests);
+    }
+    (void)send_request("/busy"); /* The teardown cancels it while it waits. */
+    tick();
 }
