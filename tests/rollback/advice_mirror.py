@@ -77,6 +77,38 @@ def failure_halfway(user):
     user.expect_restored()
 
 
+@follows("provided port is already allocated", needs_mirror=True)
+def node_ports_move(user):
+    def ports(number):
+        return {"type": "NodePort", "ports": [{"port": 80, "nodePort": number}]}
+
+    def move(*steps):
+        for key, number in steps:
+            user.cluster.patch(key, spec=ports(number))
+        user.mark(first, second)
+
+    def expect_ports():
+        found = [user.cluster.find(key)["spec"]["ports"][0]["nodePort"] for key in (first, second)]
+        expect(found == [30001, 30002], found)
+
+    first = user.create("Service", "first", spec=ports(30001))
+    second = user.create("Service", "second", spec=ports(30002))
+    good, address = user.mark(first, second), user.cluster.find(first)["spec"]["clusterIP"]
+    user.delete(first)
+    move((second, 30001))
+    third = user.create("Service", "third", spec={**ports(30002), "clusterIP": address})
+    user.mark(third)
+    user.roll_back(good, apply_to(user))
+    expect_ports()
+    good = user.mark(first, second, third)
+    move((first, 30003), (second, 30001), (first, 30002))
+    user.roll_back(good, apply_to(user), fails=True)
+    user.printed("(nothing was changed)")
+    move((first, 30003))
+    user.roll_back(good, apply_to(user))
+    expect_ports()
+
+
 @follows("may need --force-conflicts", needs_mirror=True)
 def field_managers_not_restored(user):
     user.create("Role", "creator", rules=[

@@ -38,6 +38,14 @@ struct source {
     bool is_dry_run;
     bool has_new_parent; /* An earlier change creates a namespace or a CRD. */
     struct error error;  /* The error of the last request or check. */
+    /* By the position of a change: the node ports and addresses that its Service has, and the one
+     * that it was refused because it is allocated. */
+    struct allocations {
+        struct doc held;
+        struct bytes wanted, refusal;
+    } * allocations;
+    uint32_t position; /* Of the current change. */
+    struct arena plan_arena;
 };
 
 static void source_deinit(struct source *source)
@@ -45,6 +53,7 @@ static void source_deinit(struct source *source)
     remote_destroy(&source->remote);
     env_posix_destroy(&source->env);
     arena_deinit(&source->arena);
+    arena_deinit(&source->plan_arena);
 }
 
 static void print_line(FILE *file, const char *lead, const struct doc *change, struct bytes text)
@@ -163,6 +172,67 @@ static enum err check_cluster(struct source *source, const struct doc *uids, str
     return error_set(error, ERR_INVALID, "cannot verify that %s is the mirror's source: %s",
         remote_server(source->remote),
         source->error.code != ERR_OK ? source->error.text : "the mirror names no namespace");
+}
+
+/* -- Node ports and addresses that move between Services ----------------------------------------
+ */
+
+static enum err note_held(struct source *source, const struct doc *live)
+{
+    struct tree tree = {.arena = &source->plan_arena};
+    struct doc *held = &source->allocations[source->position].held;
+
+    if (!source->is_dry_run || !TEXT_IS(live, Object.kind, "Service")) {
+        return ERR_OK;
+    }
+    *held = doc_array();
+    tree_append(&tree, held,
+        tree_format(&tree, "%lld", (long long)GET_INT(live, Service.spec.healthCheckNodePort)));
+    FOR_EACH (port, GET_LIST(live, Service.spec.ports)) {
+        tree_append(&tree, held,
+            tree_format(&tree, "%lld", (long long)GET_INT(port, ServicePort.nodePort)));
+    }
+    FOR_EACH (address, GET_LIST(live, Service.spec.clusterIPs)) {
+        tree_append(&tree, held, tree_copy_text(&tree, doc_bytes(address)));
+    }
+    return tree.err == ERR_OK ? ERR_OK : error_set(&source->error, tree.err, "out of memory");
+}
+
+/* Only the message has the value: "30001: provided port is already allocated", or the same for an
+ * IP. See kubernetes pkg/registry/core/service, ErrAllocated of the two allocators. */
+static bool note_wanted(struct source *source)
+{
+    struct allocations *own = &source->allocations[source->position];
+    const char *text = source->error.text, *start;
+    const char *end = strstr(text, ": provided port is already allocated");
+
+    end = end != NULL ? end : strstr(text, ": provided IP is already allocated");
+    if (end == NULL) {
+        return false;
+    }
+    start = memrchr(text, ' ', (size_t)(end - text));
+    start = start != NULL ? start + 1 : text;
+    own->wanted = text_format(&source->plan_arena, "%.*s", (int)(end - start), start);
+    own->refusal = text_format(&source->plan_arena, "%s", text);
+    return own->wanted.size > 0;
+}
+
+/* The plan's result has no conflict, so a Service of the plan gives up what another one wants. That
+ * fails if it waits for the other one in turn. */
+static bool will_be_freed(const struct allocations *all, uint32_t count, uint32_t position)
+{
+    for (uint32_t steps = 0; steps < count && position < count; steps++) {
+        const struct doc wanted = doc_string(all[position].wanted);
+
+        if (all[position].wanted.size == 0) {
+            return true;
+        }
+        position = 0;
+        while (position < count && !tree_has(&all[position].held, &wanted)) {
+            position++;
+        }
+    }
+    return false;
 }
 
 /* -- One change -------------------------------------------------------------------------------- */
@@ -314,6 +384,7 @@ static enum err modify(struct source *source, const struct doc *change)
             return error_set(
                 &source->error, ERR_CONFLICT, "it has changed since the mirror recorded it");
         }
+        TRY(note_held(source, &live));
         if (bytes_are_equal(revision, tried)) {
             break;
         }
@@ -393,8 +464,10 @@ static enum err create(struct source *source, const struct doc *change, const ch
     return err;
 }
 
-static enum err apply_change(struct source *source, const struct doc *change)
+/* ERR_BUSY, without a message: another Service has a node port or address that it needs. */
+static enum err apply_change(struct source *source, const struct doc *changes, uint32_t position)
 {
+    const struct doc *change = &changes->elements[position];
     struct bytes obstacle = GET_TEXT(change, PlanChange.source.obstacle);
     const char *outcome = is_deletion(change) ? "deleted" : "updated";
     enum err err = ERR_OK;
@@ -405,12 +478,17 @@ static enum err apply_change(struct source *source, const struct doc *change)
     }
     arena_reset(&source->arena);
     tree_init(&source->tree, &source->arena);
+    source->position = position;
+    source->allocations[position].wanted = bytes_of(NULL, 0);
     if (GET_BOOL(change, PlanChange.source.skip)) {
         outcome = "skipped";
     } else if (HAS(change, PlanChange.source.manifest)) {
         err = create(source, change, &outcome);
     } else {
         err = modify(source, change);
+    }
+    if (err == ERR_INVALID && note_wanted(source)) {
+        return ERR_BUSY;
     }
     if (err != ERR_OK) {
         print_line(stderr, "Error: ", change, bytes_of_string(source->error.text));
@@ -426,13 +504,25 @@ static enum err check_changes(struct source *source, const struct doc *changes, 
 {
     uint32_t failures = 0;
 
+    source->allocations =
+        arena_alloc_array(&source->plan_arena, changes->count, sizeof *source->allocations);
+    if (source->allocations == NULL) {
+        return error_set(error, ERR_NO_MEMORY, "out of memory");
+    }
+    memset(source->allocations, 0, changes->count * sizeof *source->allocations);
     for (uint32_t i = 0; i < changes->count; i++) {
-        enum err err = apply_change(source, &changes->elements[i]);
+        enum err err = apply_change(source, changes, i);
 
         if (err == ERR_CANCELED || err == ERR_UNAVAILABLE) {
             return error_set(error, err, "the check was interrupted");
         }
-        failures += err != ERR_OK;
+        failures += err != ERR_OK && err != ERR_BUSY;
+    }
+    for (uint32_t i = 0; i < changes->count; i++) {
+        if (!will_be_freed(source->allocations, changes->count, i)) {
+            print_line(stderr, "Error: ", &changes->elements[i], source->allocations[i].refusal);
+            failures++;
+        }
     }
     return failures == 0 ? ERR_OK
                          : error_set(error, ERR_INVALID, "%u of %u changes cannot be applied",
@@ -461,11 +551,44 @@ static enum err check_plan(struct source *source, const struct arguments *argume
     return check_changes(source, GET(plan, RollbackResult.changes), error);
 }
 
+/* Returns the number of changes that were made. Those that wait for a node port or an address come
+ * last. A deleted load balancer frees its own only after its finalizer is gone. */
+static uint32_t apply_changes(struct source *source, const struct doc *changes)
+{
+    uint32_t done = 0;
+
+    for (unsigned round = 0; done < changes->count; round++) {
+        if (round > 1 && admin_api_pause(source->env, POLL_MS) != ERR_OK) {
+            return done;
+        }
+        for (uint32_t i = 0; i < changes->count; i++) {
+            enum err err;
+
+            if (round > 0 && source->allocations[i].wanted.size == 0) {
+                continue;
+            }
+            err = apply_change(source, changes, i);
+            if (err == ERR_BUSY && round == POLLS_MAX) {
+                print_line(
+                    stderr, "Error: ", &changes->elements[i], source->allocations[i].refusal);
+            }
+            if (err != ERR_OK && (err != ERR_BUSY || round == POLLS_MAX)) {
+                return done;
+            }
+            done += err == ERR_OK;
+        }
+    }
+    return done;
+}
+
 enum err source_rollback_apply(
     const struct arguments *arguments, const struct doc *plan, struct error *error)
 {
-    AUTO(source_deinit) struct source source = {.arena.size_max = ARENA_MAX, .is_dry_run = true};
+    AUTO(source_deinit)
+    struct source source = {
+        .arena.size_max = ARENA_MAX, .plan_arena.size_max = ARENA_MAX, .is_dry_run = true};
     const struct doc *changes = GET(plan, RollbackResult.changes);
+    uint32_t done;
 
     if (tree_count(changes) == 0) {
         printf("Nothing to roll back.\n");
@@ -481,13 +604,12 @@ enum err source_rollback_apply(
         return ERR_OK;
     }
     source.is_dry_run = false;
-    for (uint32_t i = 0; i < changes->count; i++) {
-        if (apply_change(&source, &changes->elements[i]) != ERR_OK) {
-            return error_set(error, ERR_INVALID,
-                "stopped after %u of %u changes, which remain in effect; to continue, repeat the "
-                "command with --to %lld",
-                i, changes->count, (long long)GET_INT(plan, RollbackResult.to));
-        }
+    done = apply_changes(&source, changes);
+    if (done < changes->count) {
+        return error_set(error, ERR_INVALID,
+            "stopped after %u of %u changes, which remain in effect; to continue, repeat the "
+            "command with --to %lld",
+            done, changes->count, (long long)GET_INT(plan, RollbackResult.to));
     }
     return ERR_OK;
 }
