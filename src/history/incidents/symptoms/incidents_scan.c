@@ -12,6 +12,7 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/try.h"
+#include "controllers/lookup.h"
 #include "history/coverage/coverage.h"
 #include "history/replay/index/log_filter.h"
 #include "schema/field/field.h"
@@ -24,6 +25,7 @@ enum {
      * reused. */
     BRIEF_MS = 10000,
     KEYS_SIZE_MAX = 256 << 20,
+    SETTLE_MS = 10000,  /* A restarted container must outlast its previous run by this much. */
     RELAPSE_MS = 300000 /* A container that fails again within this time has not recovered. */
 };
 
@@ -155,10 +157,34 @@ static void finish(struct scan *scan, struct incident *interval, const struct pa
     }
 }
 
-/* Between its crashes a container runs, but the symptom lasts until the pod is ready. */
-static bool is_recovering(
-    struct scan *scan, const struct incident *interval, const struct object *pod)
+/* Whether the period ends before a container that keeps crashing would crash again. */
+static bool is_too_early(
+    struct scan *scan, const struct incident *interval, const struct past_change *change)
 {
+    const struct doc statuses =
+        symptom_peek(change->after, "status", "containerStatuses", &scan->search->scratch);
+
+    FOR_EACH (status, &statuses) {
+        const struct doc *run = GET(status, ContainerStatus.lastState.terminated);
+        const int64_t run_ms =
+            1000 * (lookup_seconds(GET_TEXT(run, ContainerStateTerminated.finishedAt)) -
+                       lookup_seconds(GET_TEXT(run, ContainerStateTerminated.startedAt)));
+
+        if (bytes_are_equal(GET_TEXT(status, ContainerStatus.name), interval->report.container)) {
+            return GET_INT(status, ContainerStatus.restartCount) > 1 && run_ms >= 0 &&
+                   run_ms < RELAPSE_MS &&
+                   scan->search->request->to.time_ms <
+                       change->header->time_ms + (uint64_t)run_ms + SETTLE_MS;
+        }
+    }
+    return false;
+}
+
+/* Between its crashes a container runs, and without a readiness probe it is even ready. */
+static bool is_recovering(
+    struct scan *scan, const struct incident *interval, const struct past_change *change)
+{
+    const struct object *pod = change->after;
     const struct doc *ready = pod == NULL || !is_crash(interval->report.symptom) ||
                                       object_peek_has(pod, "metadata", "deletionTimestamp")
                                   ? NULL
@@ -166,7 +192,8 @@ static bool is_recovering(
     struct bytes phase =
         ready == NULL ? bytes_of(NULL, 0) : object_peek_text(pod, "status", "phase");
 
-    return ready != NULL && !TEXT_IS(ready, PodCondition.status, "True") &&
+    return ready != NULL &&
+           (!TEXT_IS(ready, PodCondition.status, "True") || is_too_early(scan, interval, change)) &&
            !tree_is_word(phase, "Failed") && !tree_is_word(phase, "Succeeded");
 }
 
@@ -174,7 +201,7 @@ static bool continues(struct scan *scan, const struct incident *interval,
     const struct past_change *change, enum symptom symptom)
 {
     if (symptom == SYMPTOM_NONE) {
-        return is_recovering(scan, interval, change->after);
+        return is_recovering(scan, interval, change);
     }
     return symptom == interval->report.symptom &&
            !(symptom == SYMPTOM_UNAVAILABLE && is_progress(change) &&

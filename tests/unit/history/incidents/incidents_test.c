@@ -48,6 +48,28 @@ TEST_WITH(a_container_that_fails_as_it_did_before_its_restart_has_no_cause, setu
     assert_int_equal(tree_count(tree_at(item, "candidates")), 1);
 }
 
+/* Without a readiness probe, the pod is ready in each of its runs. A query is a minute later. */
+TEST_WITH(a_crash_loop_has_not_ended_before_the_next_crash_is_due, setup, teardown)
+{
+#define RUNNING_AGAIN(restarts, finished)                                                          \
+    "{conditions: [{type: Ready, status: 'True'}], containerStatuses: [{name: main, "              \
+    "restartCount: " #restarts                                                                     \
+    ", state: {running: {}}, lastState: {terminated: {exitCode: 1, startedAt: "                    \
+    "'2027-01-01T00:00:00Z', finishedAt: '2027-01-01T" finished "Z'}}}]}"
+    static const struct {
+        const char *status;
+        bool has_ended;
+    } cases[] = {{RUNNING_AGAIN(2, "00:00:55"), false}, {RUNNING_AGAIN(2, "00:00:45"), true},
+        {RUNNING_AGAIN(2, "01:00:00"), true}, {RUNNING_AGAIN(1, "00:00:55"), true}};
+
+    start_web();
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        (void)put_pod("old", "v1", CRASHING(1));
+        (void)put_pod("old", "v1", cases[i].status);
+        assert_int_equal(tree_at(only_item(ask("")), "end") != NULL, cases[i].has_ended);
+    }
+}
+
 TEST_WITH(a_container_that_fails_in_a_new_way_after_a_restart_has_a_cause, setup, teardown)
 {
     uint64_t change;
