@@ -12,6 +12,7 @@ function(aged_test name script)
 endfunction()
 
 aged_test(stores stores_test.py)
+aged_test(uneven_cuts uneven_cuts_test.py $<TARGET_FILE:cut_log>)
 aged_test(sequence sequences_test.py)
 if(RECKON_LONG)
     # One seed per kind of step covers all pairs.

@@ -20,6 +20,7 @@ enum {
 /* Implements the part of log/archive.h that a replay needs, by RPCs to the server. */
 struct archive {
     struct console *console;
+    struct console *snapshots; /* The same, or that of another server. */
     struct error *error;
     uint64_t last_index;
 };
@@ -37,6 +38,7 @@ static enum err call_server(struct archive *archive, enum verb verb, const uint6
     uint32_t count, struct buffer *out)
 {
     AUTO(buffer_deinit) struct buffer arguments = {.size_max = ARGUMENTS_MAX};
+    struct console *console = verb == VERB_SHELF ? archive->snapshots : archive->console;
     struct pack_writer writer;
     enum err err;
 
@@ -49,11 +51,10 @@ static enum err call_server(struct archive *archive, enum verb verb, const uint6
     err = pack_writer_result(&writer);
     *archive->error = (struct error){0};
     if (err == ERR_OK) {
-        err = console_ask(
-            archive->console, verb, buffer_bytes(&arguments), collect, out, archive->error);
+        err = console_ask(console, verb, buffer_bytes(&arguments), collect, out, archive->error);
     }
     /* To the readers of a log, ERR_CANCELED means that they have read all that they need. */
-    return err == ERR_CANCELED || archive->console->is_interrupted
+    return err == ERR_CANCELED || console->is_interrupted
                ? error_set(archive->error, ERR_SHUTDOWN, "interrupted")
                : err;
 }
@@ -222,14 +223,21 @@ enum err console_log_open(struct console *console, struct console_log *out_log, 
     if (out_log->log.archive == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
-    *out_log->log.archive =
-        (struct archive){.console = console, .error = error, .last_index = out_log->log.last_index};
+    *out_log->log.archive = (struct archive){.console = console,
+        .snapshots = console,
+        .error = error,
+        .last_index = out_log->log.last_index};
     return ERR_OK;
 }
 
 void console_log_skip_hashes(struct console_log *log)
 {
     log->log.skips_body_hashes = true;
+}
+
+void console_log_use_snapshots(struct console_log *log, struct console *other)
+{
+    log->log.archive->snapshots = other;
 }
 
 void console_log_close(struct console_log *log)

@@ -26,6 +26,9 @@ MUST_USE enum err console_log_open(
  * values and body hashes. */
 void console_log_skip_hashes(struct console_log *log);
 
+/* Replay from the historical snapshots of another server, whose console outlives the log. */
+void console_log_use_snapshots(struct console_log *log, struct console *other);
+
 /* Accepts a zeroed struct. */
 void console_log_close(struct console_log *log);
 

@@ -63,37 +63,48 @@ static bool has_state_before(const struct status_record *record, uint64_t index)
 
 bool erasure_survey_prefers(const struct status_record *one, const struct status_record *other)
 {
+    if (one->index_first != other->index_first) {
+        return one->index_first < other->index_first;
+    }
     if (has_state_before(other, oldest_state(one))) {
         return false;
     }
-    if (has_state_before(one, oldest_state(other))) {
-        return one->index_first <= other->index_first;
-    }
-    return one->index_first != other->index_first ? one->index_first < other->index_first
-                                                  : is_complete(one) && !is_complete(other);
+    return has_state_before(one, oldest_state(other)) || (is_complete(one) && !is_complete(other));
 }
 
-enum err erasure_survey_choose(struct console *console, char out_address[ENV_ADDRESS_MAX],
-    uint64_t *out_state, struct error *error)
+enum err erasure_survey_choose(
+    struct console *console, struct erasure_sources *out_sources, struct error *error)
 {
+    struct erasure_sources sources = {.oldest_state = UINT64_MAX};
     struct status_record asked, best, record;
 
     TRY(console_query_status(console, &asked, error));
     best = asked;
-    out_address[0] = '\0';
     for (uint32_t i = 0; i < asked.replica.members_count; i++) {
         AUTO(connection_deinit) struct connection other = {0};
         const struct replica_member *member = &asked.replica.members[i];
 
-        if (member->id != asked.replica.id && member->is_connected &&
-            connection_open(&other, console, member) &&
-            read_status(&other.console, member->id, &record) &&
-            erasure_survey_prefers(&record, &best)) {
+        if (member->id == asked.replica.id) {
+            record = asked;
+        } else if (!member->is_connected || !connection_open(&other, console, member) ||
+                   !read_status(&other.console, member->id, &record)) {
+            continue;
+        }
+        if (member->id != asked.replica.id && erasure_survey_prefers(&record, &best)) {
             best = record;
-            memcpy(out_address, member->address, ENV_ADDRESS_MAX);
+            memcpy(sources.entries, member->address, ENV_ADDRESS_MAX);
+        }
+        if (has_state_before(&record, sources.oldest_state)) {
+            sources.oldest_state = oldest_state(&record);
+            memcpy(sources.snapshots, member->address, ENV_ADDRESS_MAX);
         }
     }
-    *out_state = oldest_state(&best);
+    if (best.index_first <= 1 || sources.snapshots[0] == '\0' ||
+        oldest_state(&best) == sources.oldest_state) {
+        sources.oldest_state = oldest_state(&best);
+        sources.snapshots[0] = '\0';
+    }
+    *out_sources = sources;
     if (best.index_first > 1 && best.replica.repair.lacks_history) {
         return error_set(error, ERR_UNAVAILABLE,
             "nothing was erased: server %" PRIu64 " is still fetching the entries before %" PRIu64
@@ -209,10 +220,12 @@ static struct finding examine(const struct survey *survey, struct console *conso
             .problem = "it has dropped the entry, but not its oldest snapshot; use reckon redact"};
     }
     if (survey->goal.searched_from > 1 && record.index_first < survey->goal.searched_from) {
-        return (struct finding){.problem = "its oldest entries were not searched; use --server"};
+        return (struct finding){
+            .problem = "its oldest entries were not searched; repeat the command"};
     }
     if (has_state_before(&record, survey->goal.searched_state)) {
-        return (struct finding){.problem = "its oldest snapshot was not searched; use --server"};
+        return (struct finding){
+            .problem = "its oldest snapshot was not searched; repeat the command"};
     }
     return (struct finding){0};
 }

@@ -10,13 +10,21 @@
 
 #include "cli/console.h"
 
-/* Whether a search of `one` finds all that a search of `other` does, and more. */
+/* Whether `one` has older entries than `other`, or else an older state, or else is more complete.
+ */
 bool erasure_survey_prefers(const struct status_record *one, const struct status_record *other);
 
-/* The address of the member to search; empty for the connected one. ERR_UNAVAILABLE: even that
- * member is still fetching its history. `out_state` is for `searched_state` below. */
-MUST_USE enum err erasure_survey_choose(struct console *console, char out_address[ENV_ADDRESS_MAX],
-    uint64_t *out_state, struct error *error);
+/* Each server cuts its log by itself, so one may have the oldest entries and another the oldest
+ * snapshot. */
+struct erasure_sources {
+    char entries[ENV_ADDRESS_MAX];   /* The member's address; empty for the connected one. */
+    char snapshots[ENV_ADDRESS_MAX]; /* Empty for the member that has the entries. */
+    uint64_t oldest_state;           /* For `searched_state` below. */
+};
+
+/* The members to search. ERR_UNAVAILABLE: even the best is still fetching its history. */
+MUST_USE enum err erasure_survey_choose(
+    struct console *console, struct erasure_sources *out_sources, struct error *error);
 
 /* ERR_GONE: a member's retention has dropped entry `index`. A purge would leave its data in that
  * member's oldest snapshot, and remove the copy by which a redaction finds it. */

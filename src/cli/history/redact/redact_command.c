@@ -39,8 +39,9 @@ enum {
 
 struct redacting {
     struct arguments redirected; /* Used if another member has a longer history. */
-    char address[ENV_ADDRESS_MAX];
-    uint64_t oldest_state;
+    struct erasure_sources sources;
+    struct arguments snapshot_arguments; /* Used if a further member has an older snapshot. */
+    struct console snapshot_console;
     bool is_committed;
     struct console console;
     struct env_file *lock;
@@ -65,6 +66,7 @@ static void release(struct redacting **redacting)
         view_release(&(*redacting)->types);
         console_log_close(&(*redacting)->log);
         env_file_close(&(*redacting)->lock);
+        console_close(&(*redacting)->snapshot_console);
         console_close(&(*redacting)->console);
         free(*redacting);
         *redacting = NULL;
@@ -155,22 +157,32 @@ static enum err read_latest(struct redacting *redacting)
     TRY(err);
     TRY(console_log_open(&redacting->console, &redacting->log, &redacting->error));
     console_log_skip_hashes(&redacting->log);
+    if (redacting->sources.snapshots[0] != '\0') {
+        console_log_use_snapshots(&redacting->log, &redacting->snapshot_console);
+    }
     return ERR_OK;
 }
 
 static enum err connect_to_longest_history(
     struct redacting *redacting, const struct arguments *arguments)
 {
+    const struct erasure_sources *sources = &redacting->sources;
+
     TRY(console_open(&redacting->console, arguments, &redacting->error));
-    TRY(erasure_survey_choose(
-        &redacting->console, redacting->address, &redacting->oldest_state, &redacting->error));
-    if (redacting->address[0] == '\0') {
+    TRY(erasure_survey_choose(&redacting->console, &redacting->sources, &redacting->error));
+    if (sources->snapshots[0] != '\0') {
+        redacting->snapshot_arguments = *arguments;
+        redacting->snapshot_arguments.server = sources->snapshots;
+        TRY(console_open(
+            &redacting->snapshot_console, &redacting->snapshot_arguments, &redacting->error));
+    }
+    if (sources->entries[0] == '\0') {
         return ERR_OK;
     }
     fprintf(
-        stderr, "Searching the server at %s, which has more of the history.\n", redacting->address);
+        stderr, "Searching the server at %s, which has more of the history.\n", sources->entries);
     redacting->redirected = *arguments;
-    redacting->redirected.server = redacting->address;
+    redacting->redirected.server = sources->entries;
     console_close(&redacting->console);
     return console_open(&redacting->console, &redacting->redirected, &redacting->error);
 }
@@ -403,7 +415,7 @@ static enum err await_servers(struct redacting *redacting)
     const struct buffer *all = &redacting->redaction.entries;
     const struct redaction_entry *entries = (const void *)all->base;
     struct erasure_goal goal = {
-        .searched_from = redacting->log.first, .searched_state = redacting->oldest_state};
+        .searched_from = redacting->log.first, .searched_state = redacting->sources.oldest_state};
 
     for (size_t i = 0; i < all->size / sizeof *entries; i++) {
         goal.last_purged = entries[i].has_body ? entries[i].index : goal.last_purged;

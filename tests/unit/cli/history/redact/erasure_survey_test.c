@@ -17,7 +17,7 @@ TEST(the_longest_history_is_searched_and_then_an_intact_one)
     assert_false(erasure_survey_prefers(&whole, &whole));
 }
 
-TEST(a_server_with_an_older_snapshot_is_not_passed_over)
+TEST(older_entries_count_before_an_older_snapshot)
 {
     const struct status_record early = {.index_first = 500, .snapshot_first = 510};
     const struct status_record late = {.index_first = 500, .snapshot_first = 600};
@@ -26,6 +26,7 @@ TEST(a_server_with_an_older_snapshot_is_not_passed_over)
 
     assert_true(erasure_survey_prefers(&early, &late));
     assert_true(erasure_survey_prefers(&whole, &early));
-    assert_false(erasure_survey_prefers(&longer, &early));
+    assert_false(erasure_survey_prefers(&late, &early));
+    assert_true(erasure_survey_prefers(&longer, &early));
     assert_false(erasure_survey_prefers(&early, &longer));
 }
