@@ -27,6 +27,14 @@ static bool send_report(struct replica *replica, uint64_t id, enum peers_health 
         .is_degraded = health_monitor_degradation(&replica->monitor) != NULL};
 
     memcpy(report.delays_ms, replica->monitor.delays_ms, sizeof report.delays_ms);
+    /* The first report after a pause precedes the step that measures it, and may be the only one.
+     */
+    if (replica->monitor.step_ms != 0) {
+        const uint64_t gap_ms = env_now_ms(replica->env) - replica->monitor.step_ms;
+
+        report.delays_ms[HEALTH_STALL] =
+            MAX(report.delays_ms[HEALTH_STALL], (uint32_t)MIN(gap_ms, UINT32_MAX));
+    }
     return peers_send_health(
         replica->peers, id, kind, bytes_of(head, message_health_put(head, &report)));
 }
@@ -138,11 +146,15 @@ static bool may_succeed(const struct replica *replica, const struct remote *remo
                remote->health.report.delays_ms[HEALTH_DISK] <= HEALTH_NORMAL_MS);
 }
 
-/* One pause does not make a server degraded, but may be the first of many. */
+/* One pause does not make a server degraded, but may be the first of many. A server whose report
+ * is overdue may be in one. */
 static bool has_stalled(const struct remote *remote)
 {
-    return remote->health.has_report &&
-           remote->health.report.delays_ms[HEALTH_STALL] > HEALTH_NORMAL_MS;
+    const struct health_peer *peer = &remote->health;
+    const uint64_t due_ms = peer->report_ms + HEALTH_NORMAL_MS + health_peer_rtt_ms(peer);
+
+    return peer->has_report && (peer->report.delays_ms[HEALTH_STALL] > HEALTH_NORMAL_MS ||
+                                   env_now_ms(remote->replica->env) > due_ms);
 }
 
 uint64_t replica_health_successor(const struct replica *replica)
@@ -311,6 +323,7 @@ static void report_changes(struct replica *replica, uint64_t now_ms)
 
 void replica_health_tick(struct replica *replica, uint64_t now_ms)
 {
+    const bool was_stalling = replica->monitor.buckets[HEALTH_STALL].is_degraded;
     struct health_input input;
 
     observe(replica, now_ms, &input);
@@ -328,7 +341,9 @@ void replica_health_tick(struct replica *replica, uint64_t now_ms)
     if (replica->role == REPLICA_LEADER) {
         step_down_if_handover_failed(replica);
     }
-    if (replica->role == REPLICA_LEADER) {
+    /* After the pause that degrades it, a leader first reads what the others have reported. */
+    if (replica->role == REPLICA_LEADER &&
+        (was_stalling || !replica->monitor.buckets[HEALTH_STALL].is_degraded)) {
         hand_over(replica, now_ms);
     }
 }

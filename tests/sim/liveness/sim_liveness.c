@@ -6,6 +6,7 @@
 
 #include "base/auto.h"
 #include "base/check.h"
+#include "log/replica_impl.h"
 
 enum fault {
     HUNG_DISK = 1 << 0,
@@ -59,6 +60,7 @@ enum {
     LARGE_OPERATIONS = 30000, /* About 400 kB. */
     LARGE_EVERY_MS = 8000,
     KEYS = 64,
+    UNLUCKY_HANDOVERS_MAX = 2,
 };
 
 struct subject {
@@ -68,7 +70,8 @@ struct subject {
     bool is_sick; /* It need not serve. */
     bool is_writing;
     uint32_t acknowledged_ms;
-    uint32_t stutter_ms; /* When its next pause begins. */
+    uint32_t stutter_ms;  /* When its next pause begins. */
+    uint64_t handover_ms; /* The replica's, which changes with each attempt. */
 };
 
 struct liveness {
@@ -76,8 +79,9 @@ struct liveness {
     const struct scenario *scenario;
     struct subject subjects[SIM_SERVERS_MAX];
     uint32_t count;
-    uint32_t now_ms;   /* Since the fault began. */
-    uint32_t pause_ms; /* The longest so far. */
+    uint32_t now_ms;    /* Since the fault began. */
+    uint32_t pause_ms;  /* The longest so far. */
+    uint32_t handovers; /* Begun by servers that are not sick. */
 };
 
 static uint32_t between(const struct liveness *run, uint32_t least, uint32_t most)
@@ -261,6 +265,8 @@ static void write_and_check(struct liveness *run, struct subject *subject)
     enum member_health health = replica_health(subject->server->replica);
 
     run->pause_ms = pause_ms > run->pause_ms ? pause_ms : run->pause_ms;
+    run->handovers += subject->server->replica->handover_ms != subject->handover_ms;
+    subject->handover_ms = subject->server->replica->handover_ms;
     if (health != MEMBER_HEALTHY) {
         oracle_report(run->cluster->oracle, "%s: server %" PRIu64 " wrongly reports that %s",
             run->scenario->name, subject->server->id, member_health_cause(health));
@@ -279,13 +285,24 @@ static void write_and_check(struct liveness *run, struct subject *subject)
 
 /* -- Checks ------------------------------------------------------------------------------------ */
 
+/* Where all links lose packets at random, the losses can gather on the leader's links for a while.
+ * No server can tell that from a bad link, so it may hand over. No timeout may start an election.
+ */
+static uint32_t excused_elections(const struct liveness *run)
+{
+    const bool is_lossy = run->scenario->victims == ALL && (run->scenario->faults & LOSS) != 0;
+
+    return is_lossy && run->handovers <= UNLUCKY_HANDOVERS_MAX ? run->handovers : 0;
+}
+
 static void check_outcome(const struct liveness *run, uint64_t elections)
 {
     const struct scenario *scenario = run->scenario;
 
     sim_cluster_say(run->cluster, "%s: longest pause %" PRIu32 " ms, %" PRIu64 " elections",
         scenario->name, run->pause_ms, elections);
-    if (run->pause_ms > scenario->pause_max_ms || elections > scenario->elections_max) {
+    if (run->pause_ms > scenario->pause_max_ms ||
+        elections > scenario->elections_max + excused_elections(run)) {
         oracle_report(run->cluster->oracle, "%s: a pause of %" PRIu32 " ms, %" PRIu64 " elections",
             scenario->name, run->pause_ms, elections);
     }
