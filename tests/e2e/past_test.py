@@ -72,7 +72,7 @@ def try_kubectl(cluster, kubectl, name):
     reader.expect("before this cluster or mirror", "get namespaces", "1970-01-02T03:04:05Z",
                   code=1)
     reader.expect("expected a revision", "get namespaces", "yesterday", code=1)
-    reader.run("delete namespace " + name + " --wait=false")
+    reader.run("delete namespace " + name)
     return then
 
 
