@@ -24,7 +24,7 @@
   - '^(accepts|causes) \S+ apply\S* \S+=(\[\]|\{\}|"1024Mi"|"") => (409|422, not 409|lacks .*Conflict)'
   - '^owners \S+ apply\S* \S+="" '
   - '^(accepts|causes) CustomResourceDefinition/\S+ \S+ \S+openAPIV3Schema\.\S+=(\[\]|\{\}) '
-  - '^accepts \S+ \S+ \S+\.(policies=\[\]|overhead=\{\}|resources.claims=\[\]|ownerReferences=\[\]) '
+  - '^accepts \S+ \S+ \S+\.(policies=\[\]|overhead=\{\}|resources.claims=\[\]|ownerReferences=\[\]|finalizers=\[\]) '
   - '^stores Pod/\S+ create spec.resources=\{\} => .status.qosClass'
 - case: Fields behind feature gates that are off by default, such as `stopSignal`, `clusterTrustBundle`, a StatefulSet's `maxUnavailable` or a Lease's `strategy`
   reckon: Keeps and validates them; Kubernetes drops them
@@ -141,3 +141,5 @@
   match: ['^warns Service/.* => adds .*PreferClose.* is deprecated']
 - version: The resources of a suspended Job's containers may change
   match: ['^(accepts|causes) Job/manual \S+ spec.template.spec.containers.0.resources\S*=.* => (422 .*spec.template: .*field is immutable|lacks spec.template FieldValueInvalid)']
+- version: A sidecar may have restartPolicyRules
+  match: ['^(accepts|causes) PodTemplate/probes \S+ \S+initContainers.1.restartPolicyRules=.* => .*initContainers\[1\].restartPolicyRules']
