@@ -98,7 +98,8 @@ static bool is_moving(const struct object *pod)
                (!facts.is_ready || object_peek_label(pod, bytes_of_string("job-name"), &job)));
 }
 
-/* Whether a pod is moving, or a quota's status is wrong. */
+/* Whether a pod is moving, a deleted namespace waits to be emptied, or a quota's status is wrong.
+ */
 static bool has_pending_work(struct cluster_queries *look, struct stall_detector *stalls)
 {
     struct view_list list;
@@ -114,6 +115,14 @@ static bool has_pending_work(struct cluster_queries *look, struct stall_detector
             (void)snprintf(reason, sizeof reason, "the pod %.*s neither starts nor ends",
                 TEXT_OF(object_peek_text(object, "metadata", "name")));
             stall_detector_note_object(stalls, look, object, reason);
+            is_pending = true;
+        }
+    }
+    kube_sim_list(look, "namespaces", &list);
+    while ((object = view_list_next(&list)) != NULL) {
+        if (object_peek_has(object, "metadata", "deletionTimestamp") &&
+            !object_peek_has(object, "status", "conditions")) {
+            stall_detector_note_object(stalls, look, object, "a deleted namespace is not emptied");
             is_pending = true;
         }
     }

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/doc_yaml.h"
 #include "base/text.h"
+#include "controllers/lookup.h"
 #include "sim/cluster/profile/blocking_request.h"
 #include "sim/cluster/profile/quota_oracle.h"
 #include "state/object_peek.h"
@@ -209,9 +210,14 @@ static void check_quotas(struct kube_sim *kube)
     cluster_queries_init(&look, kube, view);
     kube_sim_list(&look, "resourcequotas", &quotas);
     while ((quota = view_list_next(&quotas)) != NULL) {
+        const struct object_key home = {
+            .resource = bytes_of_string("namespaces"), .name = lookup_key(quota).namespace};
+        const struct object *namespace = view_get(view, &home);
         const char *drift = quota_oracle_find_drift(&look, quota);
 
-        if (drift != NULL) {
+        /* A terminating namespace admits nothing, so writes no longer update its quotas. */
+        if (drift != NULL &&
+            (namespace == NULL || !object_peek_has(namespace, "metadata", "deletionTimestamp"))) {
             kube_sim_report(&look, "after the burst, %s", drift);
         }
     }
