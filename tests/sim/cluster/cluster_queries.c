@@ -191,15 +191,37 @@ static bool changes_a_workload(const struct change_list *changes)
     return false;
 }
 
+static void note_fall(struct kube_sim *kube, const struct object_owner *owner)
+{
+    struct kube_sim_fall *fall = &kube->falls[kube->falls_next++ % KUBE_SIM_FALLS_MAX];
+
+    memcpy(fall->owner, owner->uid, sizeof fall->owner);
+    fall->at_ms = kube_sim_now_ms(kube);
+}
+
+/* A Deployment loses the ready pods of a ReplicaSet that a user deletes. As in Kubernetes, its
+ * controller may have counted on them for a decision that is still on its way. */
+static void note_deleted_set(struct cluster_queries *look, const struct object *set)
+{
+    const int64_t wanted = object_peek_int(set, "spec", "replicas");
+    const int64_t ready = kube_sim_count(look, set).ready;
+    struct object_owner owner;
+
+    for (int64_t i = 0; i < ready && i < wanted && object_peek_controller(set, &owner); i++) {
+        note_fall(look->kube, &owner);
+    }
+}
+
 void kube_sim_note_falls(struct cluster_queries *look, const struct change_list *changes)
 {
-    struct kube_sim *kube = look->kube;
-
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct change *change = &changes->items[i];
         struct pod_facts facts;
         struct object_owner owner;
 
+        if (change->after == NULL && kube_sim_is_of(change->before, "replicasets")) {
+            note_deleted_set(look, change->before);
+        }
         if (change->after == NULL || !kube_sim_is_of(change->before, "pods") ||
             !kube_sim_is_serving(change->before) || kube_sim_is_serving(change->after) ||
             !object_peek_controller(change->after, &owner)) {
@@ -207,10 +229,7 @@ void kube_sim_note_falls(struct cluster_queries *look, const struct change_list 
         }
         pod_facts_read(change->after, &facts);
         if (!facts.is_terminating || !changes_a_workload(changes)) {
-            struct kube_sim_fall *fall = &kube->falls[kube->falls_next++ % KUBE_SIM_FALLS_MAX];
-
-            memcpy(fall->owner, owner.uid, sizeof fall->owner);
-            fall->at_ms = kube_sim_now_ms(kube);
+            note_fall(look->kube, &owner);
         }
     }
 }
@@ -280,6 +299,7 @@ struct kube_sim_rollout kube_sim_rollout_of(
         rollout.most = replicas + rolling.surge;
         rollout.least = replicas - rolling.unavailable;
     }
+    rollout.left = kube_sim_count_fallen(look, owner);
     view_find_dependents(&walk, look->view, owner);
     while ((object = index_walk_next(&walk)) != NULL) {
         struct doc set = kube_sim_read(look, object);

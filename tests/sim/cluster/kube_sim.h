@@ -107,6 +107,11 @@ struct kube_sim {
     uint64_t last_entry_ms;                         /* When the last entry was applied. */
     struct kube_sim_fall falls[KUBE_SIM_FALLS_MAX]; /* Ring buffer of the most recent. */
     uint32_t falls_next;
+    struct {
+        uint64_t until_ms;
+        uint32_t entries;
+        uint64_t settled_revision; /* Quotas up to this one precede all writes in flight. */
+    } new_quota;                   /* What remains of the newest quota's grace period. */
     struct rollback_client back;
     struct rollback_sim *rollback;  /* If set, replaces the random users. */
     struct incident_sim *incidents; /* Runs the containers in place of simulated_node_act(). */

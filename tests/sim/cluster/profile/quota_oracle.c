@@ -11,6 +11,8 @@
 /* Amounts are in thousandths. */
 enum { ONE = 1000 };
 
+enum { GRACE_MS = 2000, GRACE_ENTRIES = 32 };
+
 static int64_t millis_of(struct bytes text)
 {
     struct quantity quantity = {0};
@@ -185,18 +187,38 @@ static bool may_take_more(const struct change_list *changes)
     return false;
 }
 
+/* As in Kubernetes, an object that was admitted before a quota's creation may be stored after it,
+ * and after its first status. The grace period counts entries too, because a server can pause. */
+static void follow_new_quotas(struct cluster_queries *look, const struct change_list *changes)
+{
+    struct kube_sim *kube = look->kube;
+
+    for (uint32_t i = 0; i < changes->count; i++) {
+        if (changes->items[i].before == NULL &&
+            kube_sim_is_of(changes->items[i].after, "resourcequotas")) {
+            kube->new_quota.until_ms = kube_sim_now_ms(kube) + GRACE_MS;
+            kube->new_quota.entries = GRACE_ENTRIES;
+        }
+    }
+    if (kube->new_quota.entries > 0) {
+        kube->new_quota.entries--;
+    } else if (kube_sim_now_ms(kube) >= kube->new_quota.until_ms) {
+        kube->new_quota.settled_revision = view_stat(look->view)->revision;
+    }
+}
+
 void quota_oracle_check_entry(struct cluster_queries *look, const struct change_list *changes)
 {
     const struct object *quota;
     struct view_list quotas;
 
+    follow_new_quotas(look, changes);
     if (!may_take_more(changes)) {
         return;
     }
     kube_sim_list(look, "resourcequotas", &quotas);
     while ((quota = view_list_next(&quotas)) != NULL) {
-        /* An object that was admitted before a quota's creation may be stored just after it. */
-        if (object_revision(quota) > object_created_revision(quota)) {
+        if (object_created_revision(quota) <= look->kube->new_quota.settled_revision) {
             check_limits(look, quota, changes);
         }
     }
