@@ -499,7 +499,7 @@ static enum err add_changes(struct exchange *exchange, struct buffer *out)
         if (err == ERR_OK && past_access_ends_watch(exchange, change)) {
             return ERR_GONE;
         }
-        if (err == ERR_OK) {
+        if (err == ERR_OK && change->revision > watch->revision) {
             watch->revision = change->revision;
         }
     }

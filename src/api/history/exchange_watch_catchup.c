@@ -89,8 +89,11 @@ const struct change *exchange_watch_catchup_next(struct exchange *exchange)
     if (catchup->next < catchup->read->request.changes.count) {
         return &catchup->read->request.changes.items[catchup->next++];
     }
-    /* The batch has been sent. The watch cache may cover the rest by now. */
-    watch->revision = catchup->read->request.revision;
+    /* The batch has been sent. The watch cache may cover the rest by now. A server that is behind
+     * the client ends the batch before the client's revision, and must not repeat what follows. */
+    if (catchup->read->request.revision > watch->revision) {
+        watch->revision = catchup->read->request.revision;
+    }
     exchange_watch_catchup_deinit(exchange);
     if (watch->revision < exchange->shared->window.floor) {
         catchup->phase = CATCHUP_WANTED;

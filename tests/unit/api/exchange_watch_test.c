@@ -167,11 +167,37 @@ static void a_bookmark_passes_no_change_that_waits(void **cmocka_state)
     client_deinit(&client);
 }
 
+/* The server is behind the client, as after a restart, and then loads a snapshot. */
+static void a_server_that_catches_up_repeats_no_change(void **cmocka_state)
+{
+    struct client client;
+    char target[128];
+
+    (void)cmocka_state;
+    client_init(&client);
+    client.rig.has_log = true;
+    snprintf(target, sizeof target, MAPS "?watch=true&resourceVersion=%llu",
+        (unsigned long long)state_stat(client.rig.state).revision + 3);
+    begin(&client, target);
+    make_map(&client, 1, 1);
+    api_rig_run_for(&client.rig, 10);
+    core_reset(client.rig.core);
+    api_rig_run_for(&client.rig, 10);
+    for (int number = 2; number <= 4; number++) {
+        make_map(&client, number, 1);
+    }
+    api_rig_run_for(&client.rig, 10);
+    assert_int_equal(count(&client, "\"ADDED\""), 1);
+    assert_int_equal(count(&client, "\"m4\""), 1);
+    client_deinit(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_state_is_told_as_the_client_takes_it),
         cmocka_unit_test(a_bookmark_passes_no_change_that_waits),
+        cmocka_unit_test(a_server_that_catches_up_repeats_no_change),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
