@@ -460,7 +460,7 @@ def check_audit(source, mirror):
     def has_authors(name):
         path = SHOP + "configmaps/" + name
         source.client("ann").ask("POST", SHOP + "configmaps?fieldManager=a",
-                                 {"metadata": {"name": name}})
+                                 {"metadata": {"name": name}, "data": {"a": "0"}})
         source.client("bob").ask("PATCH", path + "?fieldManager=b", {"data": {"a": "1"}})
         source.client("ann").ask("DELETE", path)
         found = authors(mirror, "configmap", name, 3)
