@@ -211,7 +211,7 @@ static struct doc *unshare(struct tree *tree, struct doc *map, const char *key)
     return tree->err == ERR_OK ? member : NULL;
 }
 
-/* Mask the fields that writer/secret.h encrypts. `secret` is a Secret or a patch for one. */
+/* Mask the values, and their copies in annotations. `secret` is a Secret or a patch for one. */
 static void redact_secret(struct tree *tree, struct doc *secret)
 {
     struct doc *data, *annotations;
@@ -228,8 +228,14 @@ static void redact_secret(struct tree *tree, struct doc *secret)
         redact_value(&data->members[i].value);
     }
     annotations = unshare(tree, unshare(tree, secret, "metadata"), "annotations");
-    if (annotations != NULL) {
-        redact_value(tree_member(annotations, "kubectl.kubernetes.io/last-applied-configuration"));
+    for (uint32_t i = 0; i < tree_count(annotations); i++) {
+        struct doc_member *annotation = &annotations->members[i];
+
+        if (text_is(doc_key(annotation), "kubectl.kubernetes.io/last-applied-configuration") ||
+            (annotation->value.type == DOC_STRING &&
+                secret_may_be_manifest(doc_bytes(&annotation->value)))) {
+            redact_value(&annotation->value);
+        }
     }
 }
 

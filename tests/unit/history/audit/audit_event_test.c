@@ -160,7 +160,8 @@ TEST_WITH(a_patch_is_derived_and_secret_values_are_hidden, setup, teardown)
     const struct doc *events;
 
     write_one(put("secrets", "key",
-        "{metadata: {annotations: {kubectl.kubernetes.io/last-applied-configuration: aGlkZGVu},"
+        "{metadata: {annotations: {kubectl.kubernetes.io/last-applied-configuration: aGlkZGVu,"
+        " kapp.k14s.io/original: '{\"kind\":\"Secret\",\"data\":{\"old\":\"aGlkZGVu\"}}'},"
         " managedFields: []}, data: {kept: aGlkZGVu, old: aGlkZGVu}}"));
     rig.origin = &origin;
     write_one(put("secrets", "key",
