@@ -2,6 +2,7 @@
 #include "api/account_token.h"
 
 #include "api/answer.h"
+#include "api/identity/revocation.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
 #include "base/text.h"
@@ -304,7 +305,9 @@ enum err account_token_read(const struct account_keys *keys, struct account_toke
         !(has_audience(keys, &token.audiences, audience) || is_secret_for_api) ||
         !is_there(view, "serviceaccounts", token.namespace, token.name, token.uid, cutoff) ||
         !(token.expires == 0 ? read_keeper(&token, private)
-                             : read_bound(&token, private, view, cutoff))) {
+                             : read_bound(&token, private, view, cutoff)) ||
+        revocation_has_object(view, token.uid, token.issued) ||
+        (token.bound_uid.size > 0 && revocation_has_object(view, token.bound_uid, token.issued))) {
         return ERR_UNAUTHORIZED;
     }
     *out_token = token;

@@ -8,6 +8,7 @@
 #include "schema/field/field.h"
 #include "security/node_revocation.h"
 #include "security/pki.h"
+#include "security/restored_revocation.h"
 #include "state/object_custom.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
@@ -192,7 +193,8 @@ static void report_own(struct findings *findings, const struct object *object)
     struct object_key key = lookup_key(object);
 
     if (text_is(key.resource, "revocations") && !text_begins(key.name, "server-") &&
-        !text_begins(key.name, NODE_REVOCATION_PREFIX)) {
+        !text_begins(key.name, NODE_REVOCATION_PREFIX) &&
+        !text_begins(key.name, RESTORED_REVOCATION_PREFIX)) {
         findings_add(findings, FINDING_LOSS, "%s: kube-apiserver accepts revoked certificates",
             findings_name(findings, object));
     } else if (text_is(key.resource, "signingkeys")) {

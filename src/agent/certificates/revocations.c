@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "security/credential.h"
 #include "security/node_revocation.h"
+#include "security/restored_revocation.h"
 
 struct revocations {
     struct reflector *reflector;
@@ -34,7 +35,8 @@ enum err revocations_create(struct env *env, struct api_client *client,
     struct reflector_options options = {.env = env,
         .client = client,
         .path = "/apis/reckon.dev/v1/revocations",
-        .query = "labelSelector=%21" NODE_REVOCATION_LABEL, /* Only the API checks these. */
+        /* Only the API checks these. */
+        .query = "labelSelector=%21" NODE_REVOCATION_LABEL ",%21" RESTORED_REVOCATION_LABEL,
         .hooks = &hooks,
         .data = revocations};
     enum err err;

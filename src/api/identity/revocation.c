@@ -9,10 +9,12 @@
 #include "base/text.h"
 #include "base/timestamp.h"
 #include "base/try.h"
+#include "base/uuid.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 #include "schema/syntax.h"
 #include "security/node_revocation.h"
+#include "security/restored_revocation.h"
 #include "state/incarnation_key.h"
 #include "state/object_doc.h"
 #include "state/object_peek.h"
@@ -151,6 +153,43 @@ enum err revocation_encode(uint64_t wall_ms, const char *reason, struct buffer *
     return encode(wall_ms, reason, doc_null(), out_body);
 }
 
+/* 0 for NULL. */
+static uint64_t created_s(const struct object *object)
+{
+    struct moment time;
+
+    if (object == NULL ||
+        moment_parse(object_peek_text(object, "metadata", "creationTimestamp"), &time) != ERR_OK) {
+        return 0;
+    }
+    return time.seconds > 0 ? (uint64_t)time.seconds : 0;
+}
+
+/* -- Restored objects -------------------------------------------------------------------------- */
+
+bool revocation_has_object(const struct view *view, struct bytes uid, int64_t issued_s)
+{
+    char name[sizeof RESTORED_REVOCATION_PREFIX + UUID_TEXT_SIZE];
+    const struct object *object;
+    struct object_key key;
+
+    snprintf(name, sizeof name, RESTORED_REVOCATION_PREFIX "%.*s", TEXT_OF(uid));
+    key = revocation_key(bytes_of_string(name));
+    object = view_get(view, &key);
+    return object != NULL && issued_s < (int64_t)created_s(object);
+}
+
+enum err revocation_encode_object(uint64_t wall_ms, const char *reason, struct buffer *out_body)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
+    struct tree tree = {.arena = &arena};
+    struct doc labels = doc_object();
+
+    tree_set(&tree, &labels, RESTORED_REVOCATION_LABEL, doc_text("true"));
+    TRY(tree.err);
+    return encode(wall_ms, reason, labels, out_body);
+}
+
 /* -- Nodes ------------------------------------------------------------------------------------- */
 
 static const struct object *find_node(const struct view *view, const char *node)
@@ -165,14 +204,7 @@ static const struct object *find_node(const struct view *view, const char *node)
 
 uint64_t revocation_node_s(const struct view *view, const char *node)
 {
-    const struct object *object = find_node(view, node);
-    struct moment time;
-
-    if (object == NULL ||
-        moment_parse(object_peek_text(object, "metadata", "creationTimestamp"), &time) != ERR_OK) {
-        return 0;
-    }
-    return time.seconds > 0 ? (uint64_t)time.seconds : 0;
+    return created_s(find_node(view, node));
 }
 
 bool revocation_is_replaced(const struct view *view, const struct pki_identity *identity)

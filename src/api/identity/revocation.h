@@ -23,6 +23,14 @@ struct object_key revocation_key(struct bytes id);
 bool revocation_has(const struct view *view, struct bytes id);
 bool revocation_has_identity(const struct view *view, const struct pki_identity *identity);
 
+/* Whether tokens that name the object with `uid` and were issued at `issued_s` are revoked
+ * (security/restored_revocation.h). */
+bool revocation_has_object(const struct view *view, struct bytes uid, int64_t issued_s);
+
+/* Append the body of that Revocation. Fails with ERR_TOO_BIG or ERR_NO_MEMORY. */
+MUST_USE enum err revocation_encode_object(
+    uint64_t wall_ms, const char *reason, struct buffer *out_body);
+
 /* The second up to which a node's certificates are revoked (security/node_revocation.h), or 0. */
 uint64_t revocation_node_s(const struct view *view, const char *node);
 

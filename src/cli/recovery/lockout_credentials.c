@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Carries forward what withdrew a credential after the restored point: revocations, the use or
- * deletion of tokens, and key rotations. Revisions grow across timelines, so they show whether an
- * object of the later state was written after that point.
+ * deletion of tokens, the deletion of objects that tokens name, and key rotations. Revisions grow
+ * across timelines, so they show whether an object of the later state was written after that point.
  */
 #include "cli/recovery/lockout_impl.h"
 
@@ -13,10 +13,13 @@
 #include "api/identity/account_keys.h"
 #include "api/identity/revocation.h"
 #include "base/auto.h"
+#include "base/map.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "base/uuid.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "security/restored_revocation.h"
 #include "server/ca_rotation.h"
 #include "server/join_record.h"
 #include "state/object_doc.h"
@@ -30,6 +33,7 @@ struct carrying {
     const struct view *view;
     const struct lockout_later *later;
     unsigned revocations, join_tokens;
+    struct map revived;            /* The UIDs of the objects that were deleted later. */
     const struct object *data_key; /* The newest one of the later state. */
 };
 
@@ -95,6 +99,12 @@ static const struct object *find_survivor(
         return NULL;
     }
     return later;
+}
+
+static bool has_later_state(const struct carrying *carrying)
+{
+    return carrying->later->view != NULL &&
+           view_stat(carrying->later->view)->revision > view_stat(carrying->view)->revision;
 }
 
 /* -- Tokens ------------------------------------------------------------------------------------ */
@@ -164,8 +174,7 @@ static enum err carry_secret(
     if (text_is(type, "bootstrap.kubernetes.io/token") && text_is(key.namespace, "kube-system")) {
         return carry_join_token(carrying, key, secret);
     }
-    if (!text_is(type, SECRET_OF_ACCOUNT) || carrying->later->view == NULL ||
-        view_stat(carrying->later->view)->revision <= view_stat(carrying->view)->revision ||
+    if (!text_is(type, SECRET_OF_ACCOUNT) || !has_later_state(carrying) ||
         !object_peek_has(secret, "data", "token")) {
         return ERR_OK;
     }
@@ -178,13 +187,66 @@ static enum err carry_secret(
     return bytes_are_equal(token, later_token) ? ERR_OK : remove_token(carrying, key, secret);
 }
 
+/* The object returns with its UID, so the tokens that ended with it would work again. Nodes request
+ * new ones for their pods. */
+static enum err revoke_tokens(
+    struct carrying *carrying, struct object_key key, const struct object *object)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = OBJECT_BODY_MAX};
+    char name[sizeof RESTORED_REVOCATION_PREFIX + UUID_TEXT_SIZE] = RESTORED_REVOCATION_PREFIX;
+    char reason[NOTE_SIZE];
+
+    if (find_survivor(carrying, key, object) != NULL) {
+        return ERR_OK;
+    }
+    uuid_write(object_uid(object), name + strlen(name));
+    (void)snprintf(reason, sizeof reason, "tokens of %.*s/%.*s%s%.*s from before a restore",
+        TEXT_OF(key.resource), TEXT_OF(key.name), key.namespace.size > 0 ? " -n " : "",
+        TEXT_OF(key.namespace));
+    TRY(revocation_encode_object(env_wall_ms(carrying->lockout->options->env), reason, &body));
+    TRY(map_set(&carrying->revived, bytes_of(object_uid(object), OBJECT_UID_SIZE), carrying));
+    return lockout_add(
+        carrying->lockout, revocation_key(bytes_of_string(name)), buffer_bytes(&body), NULL);
+}
+
+static enum err carry_deletions(struct carrying *carrying)
+{
+    static const char *const resources[] = {"serviceaccounts", "pods", "secrets", "nodes", NULL};
+    uint8_t seed[SIPHASH_KEY_SIZE];
+
+    env_random(carrying->lockout->options->env, seed, sizeof seed);
+    map_init(&carrying->revived, seed, MAP_COUNT_MAX);
+    for (const char *const *resource = resources; *resource != NULL; resource++) {
+        TRY(visit(carrying, carrying->view, "", *resource, revoke_tokens));
+    }
+    if (carrying->revived.count == 0) {
+        return ERR_OK;
+    }
+    return note(carrying,
+        "revoked the earlier tokens of service accounts, pods, Secrets and nodes that were deleted "
+        "later: %u objects",
+        carrying->revived.count);
+}
+
+/* Whether this restore has replaced the Revocation `name` of an earlier one. */
+static bool is_superseded(const struct carrying *carrying, struct bytes name)
+{
+    const size_t prefix = strlen(RESTORED_REVOCATION_PREFIX);
+    uint8_t uid[OBJECT_UID_SIZE];
+
+    return text_begins(name, RESTORED_REVOCATION_PREFIX) &&
+           uuid_read(bytes_of(name.base + prefix, name.size - prefix), uid) &&
+           map_get(&carrying->revived, bytes_of(uid, sizeof uid)) != NULL;
+}
+
 /* -- Revocations and keys ---------------------------------------------------------------------- */
 
 static enum err carry_revocation(
     struct carrying *carrying, struct object_key key, const struct object *later)
 {
     if ((view_get(carrying->view, &key) != NULL && find_change(carrying, key) == NULL) ||
-        (text_begins(key.name, "server-") && lockout_has(carrying->lockout, &key))) {
+        (text_begins(key.name, "server-") && lockout_has(carrying->lockout, &key)) ||
+        is_superseded(carrying, key.name)) {
         return ERR_OK;
     }
     carrying->revocations++;
@@ -246,12 +308,21 @@ static enum err carry_ca_rotation(struct carrying *carrying)
     return note(carrying, "kept the later steps of CA rotation");
 }
 
+static void carrying_deinit(struct carrying *carrying)
+{
+    map_deinit(&carrying->revived);
+}
+
 enum err lockout_add_credentials(struct lockout *lockout)
 {
     const struct lockout_later *later = lockout->options->later;
     const struct view *view = lockout->options->view;
+    AUTO(carrying_deinit)
     struct carrying carrying = {.lockout = lockout, .view = view, .later = later};
 
+    if (has_later_state(&carrying)) {
+        TRY(carry_deletions(&carrying));
+    }
     if (later->view != NULL) {
         TRY(visit(&carrying, later->view, JOIN_RECORD_GROUP, "revocations", carry_revocation));
         TRY(carry_signing_keys(&carrying));

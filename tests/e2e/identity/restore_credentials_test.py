@@ -10,8 +10,10 @@ import glob
 import json
 import os
 import re
+import shutil
 import sys
 import tempfile
+import time
 
 from tests.e2e import server_group
 from tests.e2e.backup_history_test import wait_until_shipped
@@ -196,6 +198,49 @@ def later_withdrawals(cluster):
     expect(cluster.run(1, "encryption", "key").stdout.splitlines() == data_key, "the later key")
 
 
+def later_deletions(cluster):
+    def issue(account, kind=None, name=None):
+        bound = {"boundObjectRef": {"apiVersion": "v1", "kind": kind, "name": name}} if kind else {}
+        return cluster.must("POST", DEFAULT + "/serviceaccounts/%s/token" % account, {
+            "spec": bound})["status"]["token"].encode()
+
+    def issue_all():
+        return [issue("leaked"), issue("default", "Pod", "leaked"),
+                issue("default", "Secret", "leaked"), issue("default", "Node", "leaked")]
+
+    def delete_all():
+        for path in DEFAULT + "/pods", *collections:
+            cluster.must("DELETE", path + "/leaked")
+        # A token has the second of its issue, and a restore takes less than that here.
+        now = int(time.time())
+        wait_for("the next second", lambda: int(time.time()) > now)
+
+    def restore_and_check(withdrawn):
+        restore_backup(cluster, "--to", target)
+        verdicts = [bool(is_valid(cluster, one)) for one in withdrawn]
+        expect(not any(verdicts), ("tokens that ended with their object are refused", verdicts))
+        expect(all(is_valid(cluster, one) for one in kept + issue_all()), "all others work")
+        shutil.rmtree(cluster.folder + "/old")
+
+    cluster.flags = "--backup-to", cluster.folder + "/backup"
+    cluster.begin(1)
+    publish_copies(cluster)
+    collections = DEFAULT + "/serviceaccounts", DEFAULT + "/secrets", "/api/v1/nodes"
+    for path in collections:
+        cluster.must("POST", path, {"metadata": {"name": "leaked"}})
+    for name in "leaked", "kept":
+        run_pod(cluster, name, "2020-01-01T00:00:00Z")
+    target = revision(cluster)
+    kept, first = [issue("default"), issue("default", "Pod", "kept")], issue_all()
+    expect(all(is_valid(cluster, one) for one in first), "the tokens work")
+    delete_all()
+    restore_and_check(first)
+    restore_and_check(first)  # The objects exist at the end of the second timeline.
+    second = issue_all()
+    delete_all()
+    restore_and_check(first + second)
+
+
 def later_damage(cluster):
     cluster.flags = "--backup-to", cluster.folder + "/backup"
     cluster.begin(1)
@@ -304,8 +349,8 @@ def server_ids(cluster):
 
 def main():
     server_group.enter()
-    cases = (new_ca, redaction_and_two_rotations, later_withdrawals, later_damage,
-             later_ca_rotations, terminating_claim, server_ids)
+    cases = (new_ca, redaction_and_two_rotations, later_withdrawals, later_deletions,
+             later_damage, later_ca_rotations, terminating_claim, server_ids)
     for case in selection.chosen(cases, sys.argv[2:]):
         print(case.__name__, flush=True)
         with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:
