@@ -1,11 +1,41 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/validation/transition.h"
 
+#include <stdio.h>
+
 #include "base/auto.h"
 #include "base/base64.h"
+#include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/groups/batch/index_set.h"
+#include "schema/places.h"
 #include "schema/validation/validate.h"
+
+/* -- Metadata ---------------------------------------------------------------------------------- */
+
+/* As kubernetes, apimachinery/pkg/api/validation/objectmeta.go, ValidateNoNewFinalizers(), but it
+ * names only the first. */
+static void check_finalizers(struct validation *validation)
+{
+    const struct doc *before = GET(validation->old, Object.metadata.finalizers);
+    const struct location at = location_field(NULL, "metadata.finalizers");
+    struct places known = places_make(&validation->tree, tree_count(before));
+    char detail[512];
+
+    for (uint32_t i = 0; i < tree_count(before); i++) {
+        places_add(&known, doc_bytes(&before->elements[i]), i);
+    }
+    FOR_EACH (name, GET_LIST(validation->object, Object.metadata.finalizers)) {
+        if (places_first(&known, doc_bytes(name)) == PLACES_NONE) {
+            (void)snprintf(detail, sizeof detail,
+                "no new finalizers can be added if the object is being deleted, found new "
+                "finalizers []string{\"%.*s\"}",
+                TEXT_OF(doc_bytes(name)));
+            issues_forbidden(validation->issues, &at, detail);
+            return;
+        }
+    }
+}
 
 /* -- Nodes ------------------------------------------------------------------------------------- */
 
@@ -290,6 +320,9 @@ void transition_check(const struct schema_kind *kind, const struct doc *object,
     struct validation validation = {.issues = issues, .kind = kind, .object = object, .old = old};
 
     tree_init(&validation.tree, issues->arena);
+    if (HAS(old, Object.metadata.deletionTimestamp)) {
+        check_finalizers(&validation);
+    }
     if (kind->builtin == KIND_NODE) {
         check_node(&validation);
     } else if (kind->builtin == KIND_CSI_NODE) {

@@ -18,6 +18,18 @@ static void check(enum builtin builtin, const char *before, const char *after, c
     validation_case_expect(&issues, fields);
 }
 
+TEST(a_terminating_object_gets_no_new_finalizer)
+{
+    const char *deleted = "{metadata: {deletionTimestamp: '2026-01-01T00:00:00Z', finalizers: "
+                          "[a.io/a, a.io/b]}}";
+
+    check(KIND_CONFIG_MAP, deleted, "{metadata: {finalizers: [a.io/a, a.io/c]}}",
+        "metadata.finalizers ");
+    check(KIND_CONFIG_MAP, deleted, "{metadata: {finalizers: [a.io/b, a.io/a]}}", "");
+    check(KIND_CONFIG_MAP, deleted, "{}", "");
+    check(KIND_CONFIG_MAP, "{}", "{metadata: {finalizers: [a.io/c]}}", "");
+}
+
 TEST(the_pod_cidr_of_a_node_is_set_once)
 {
     check(KIND_NODE, "{}", "{spec: {podCIDR: 10.0.0.0/24}}", "");
