@@ -223,8 +223,7 @@ static enum err carry_deletions(struct carrying *carrying)
         return ERR_OK;
     }
     return note(carrying,
-        "revoked the earlier tokens of service accounts, pods, Secrets and nodes that were deleted "
-        "later: %u objects",
+        "restored ServiceAccounts, pods, Secrets and Nodes whose earlier tokens stay invalid: %u",
         carrying->revived.count);
 }
 
