@@ -16,9 +16,11 @@ struct search {
 
 static bool has_rule(const struct rbac_role *role, const struct rbac_action *action)
 {
-    FOR_EACH (rule, GET_LIST(role->doc, ClusterRole.rules)) {
-        if (rbac_rule_allows(rule, action)) {
-            return true;
+    for (uint32_t i = 0; i < role->givers.count; i++) {
+        FOR_EACH (rule, GET_LIST(role->givers.roles[i], ClusterRole.rules)) {
+            if (rbac_rule_allows(rule, action)) {
+                return true;
+            }
         }
     }
     return false;
@@ -40,11 +42,12 @@ static void search_subject(
         const bool is_cluster_role = !list_is_empty(&grant->role->link);
 
         if (has_rule(grant->role, search->action)) {
-            search->on_source_found(
-                search->data, &(struct rbac_source){.binding_namespace = namespace,
-                                  .binding = bytes_of(grant->name, grant->name_size),
-                                  .role_namespace = is_cluster_role ? bytes_of(NULL, 0) : namespace,
-                                  .role = GET_TEXT(grant->role->doc, Object.metadata.name)});
+            search->on_source_found(search->data,
+                &(struct rbac_source){.binding_namespace = namespace,
+                    .binding = bytes_of(grant->name, grant->name_size),
+                    .role_namespace = is_cluster_role ? bytes_of(NULL, 0) : namespace,
+                    .role = GET_TEXT(grant->role->doc, Object.metadata.name),
+                    .is_aggregated = HAS(grant->role->doc, ClusterRole.aggregationRule)});
         }
     }
 }

@@ -13,13 +13,13 @@
 struct rbac_source {
     struct bytes binding_namespace, binding;
     struct bytes role_namespace, role;
+    bool is_aggregated; /* The role has the permission from another ClusterRole. */
 };
 
 /* `source` is valid during the call. */
 typedef void (*rbac_source_fn)(void *data, const struct rbac_source *source);
 
-/* Report each binding of the user or of one of its groups whose role allows `action`. Only a role's
- * own rules count, so an aggregated role counts once its controller has stored them. */
+/* Report each binding of the user or of one of its groups whose role allows `action`. */
 void rbac_source_find(const struct rbac *rbac, const struct rbac_user *user,
     const struct rbac_action *action, void *data, rbac_source_fn on_source_found);
 

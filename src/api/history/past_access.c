@@ -3,9 +3,12 @@
 
 #include "api/exchange_access.h"
 #include "api/node_rights.h"
+#include "base/auto.h"
 #include "base/text.h"
 #include "schema/builtin.h"
+#include "schema/field/field.h"
 #include "security/rbac_source.h"
+#include "state/object_doc.h"
 #include "state/view_resource.h"
 
 #define SERVICE_ACCOUNT_PREFIX "system:serviceaccount:"
@@ -61,6 +64,7 @@ uint64_t past_access_min_revision(struct exchange *exchange, const struct schema
 /* Asks whether a permission has been held without interruption since `revision`. */
 struct tenure {
     const struct view *now;
+    const struct rbac_action *action;
     uint64_t revision;
     bool is_proven;
 };
@@ -82,6 +86,25 @@ static bool has_existed(
     return object != NULL && object_created_revision(object) <= tenure->revision;
 }
 
+/* The revision of an aggregated role dates only the rules that its controller has stored in it. */
+static bool has_stored_rule(const struct tenure *tenure, struct bytes role)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = EXCHANGE_MEMORY_MAX};
+    const struct object *object = view_get_named(
+        tenure->now, "rbac.authorization.k8s.io", "clusterroles", VIEW_NO_NAMESPACE, role);
+    struct doc doc;
+
+    if (object_doc_of(object, builtin_kind(KIND_CLUSTER_ROLE), 0, &scratch, &doc) != ERR_OK) {
+        return false;
+    }
+    FOR_EACH (rule, GET_LIST(&doc, ClusterRole.rules)) {
+        if (rbac_rule_allows(rule, tenure->action)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void on_source_found(void *data, const struct rbac_source *source)
 {
     struct tenure *tenure = data;
@@ -91,14 +114,16 @@ static void on_source_found(void *data, const struct rbac_source *source)
             source->binding_namespace.size > 0 ? "rolebindings" : "clusterrolebindings",
             source->binding_namespace, source->binding) &&
         is_unchanged(tenure, source->role_namespace.size > 0 ? "roles" : "clusterroles",
-            source->role_namespace, source->role);
+            source->role_namespace, source->role) &&
+        (!source->is_aggregated || has_stored_rule(tenure, source->role));
 }
 
 /* Nothing records when a user joined a group, so groups count only for service accounts, whose
  * groups follow from their names. */
 static bool has_held(struct exchange *exchange, const struct rbac_action *action, uint64_t revision)
 {
-    struct tenure tenure = {.now = exchange->shared->window.view, .revision = revision};
+    struct tenure tenure = {
+        .now = exchange->shared->window.view, .action = action, .revision = revision};
     const struct rbac *rbac = exchange_rbac(exchange);
     const size_t prefix = strlen(SERVICE_ACCOUNT_PREFIX);
     struct rbac_user user = exchange_rbac_user(exchange);

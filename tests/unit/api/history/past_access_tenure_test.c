@@ -116,6 +116,42 @@ ACCESS_TEST(a_rule_that_was_added_later_gives_no_past)
     expect_password(ANN, false);
 }
 
+/* Like `view`. The rig has no controller that copies the rules of the parts into it. */
+static void bind_aggregated_role(const char *copied_rules)
+{
+    rollback_rig_create("clusterroles/whole",
+        FORMAT("aggregationRule: {clusterRoleSelectors: [{matchLabels: {part: of-whole}}]}, "
+               "rules: [%s]",
+            copied_rules));
+    rollback_rig_create("rolebindings/whole",
+        "roleRef: {kind: ClusterRole, name: whole}, subjects: [{kind: User, name: ann}]");
+}
+
+static void add_part(void)
+{
+    request(ADMIN, "POST", RBAC "/clusterroles",
+        "{metadata: {name: part, labels: {part: of-whole}}, rules: [" READ "]}", 201);
+}
+
+ACCESS_TEST(an_aggregated_role_counts_from_its_last_change)
+{
+    add_part();
+    bind_aggregated_role(READ);
+    remove_password();
+    restart();
+    expect_password(ANN, true);
+}
+
+ACCESS_TEST(a_part_that_was_added_later_gives_no_past)
+{
+    bind_aggregated_role("");
+    remove_password();
+    add_part();
+    restart();
+    get(ANN, SHOP "/configmaps", 200);
+    expect_password(ANN, false);
+}
+
 ACCESS_TEST(a_watch_that_has_missed_nothing_resumes)
 {
     remove_password();
