@@ -32,6 +32,7 @@
 #define FRONT_DRAIN_MS 20000 /* systemd kills a server 30 s after its SIGTERM. */
 #define FRONT_DRAIN_STREAMS_MS 2000
 #define FRONT_DRAIN_IDLE_MS 500
+#define FRONT_DRAIN_STALL_MS 3000
 
 struct front;
 
@@ -119,6 +120,7 @@ void front_call_webhooks(struct front *front, struct front_webhook_job *job);
  * From the thread that calls front_stop(), once and before that: stop listening, fail /readyz, and
  * close each connection after its response, or once it has been idle for FRONT_DRAIN_IDLE_MS.
  * Watches end within FRONT_DRAIN_STREAMS_MS, and the streams of containers get that long.
+ * A client that has read nothing of its response for FRONT_DRAIN_STALL_MS is not waited for.
  * `on_drained` is called in the world `home` when no other request is left, at the latest after
  * FRONT_DRAIN_MS or front_stop(), and before `on_stopped`.
  */

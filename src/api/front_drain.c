@@ -39,7 +39,12 @@ static bool is_awaited(const struct exchange *exchange, uint64_t elapsed_ms)
 static bool drain_connection(struct front_connection *connection, uint64_t elapsed_ms)
 {
     const bool is_sending = connection->line.writes > 0 || front_line_unsent(&connection->line) > 0;
+    const uint64_t stalled_ms = connection->line.stalled_ms;
 
+    if (stalled_ms != 0 &&
+        env_now_ms(connection->front->env) - stalled_ms >= FRONT_DRAIN_STALL_MS) {
+        return false;
+    }
     switch (connection->phase) {
     case HEAD:
         return connection->input.size > 0 || elapsed_ms < FRONT_DRAIN_STREAMS_MS;

@@ -667,7 +667,11 @@ bool front_streams_drain(struct front_streams *streams,
     pump(streams);
     release_all(&streams->closed);
     for (struct list *link = streams->all.next; link != &streams->all; link = link->next) {
-        if (is_awaited(LIST_ITEM(link, struct stream, link)->exchange, elapsed_ms)) {
+        const struct stream *stream = LIST_ITEM(link, struct stream, link);
+        const bool is_stalled =
+            unsent(stream) > 0 && now_of(streams) - stream->taken_ms >= FRONT_DRAIN_STALL_MS;
+
+        if (!is_stalled && is_awaited(stream->exchange, elapsed_ms)) {
             return true;
         }
     }

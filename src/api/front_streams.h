@@ -59,7 +59,8 @@ void front_streams_tick(struct front_streams *streams, uint64_t now_ms);
 /* Something was revoked: reset the streams whose requests came with it. */
 void front_streams_review(struct front_streams *streams);
 
-/* Ask the client to begin no more streams. Returns whether one is open that `is_awaited`. */
+/* Ask the client to begin no more streams. Returns whether one is open that `is_awaited`, and
+ * that the client has not stopped reading. */
 bool front_streams_drain(struct front_streams *streams,
     bool (*is_awaited)(const struct exchange *exchange, uint64_t elapsed_ms), uint64_t elapsed_ms);
 

@@ -636,6 +636,37 @@ static void a_stalled_watch_is_reset_early_when_memory_is_low(void **cmocka_stat
     client_deinit(&client);
 }
 
+static void on_drained(void *data)
+{
+    *(bool *)data = true;
+}
+
+static void a_drain_does_not_wait_for_a_stream_that_is_not_read(void **cmocka_state)
+{
+    static const char *const path = "/api/v1/namespaces/one/configmaps";
+    static char body[200000];
+    struct api_answer created;
+    struct client client;
+    bool is_drained = false;
+    (void)cmocka_state;
+
+    client_init(&client, true);
+    api_rig_make_namespace(&client.rig, "one");
+    snprintf(
+        body, sizeof body, "{\"metadata\":{\"name\":\"a\"},\"data\":{\"a\":\"%0*d\"}}", 190000, 0);
+    api_rig_request(&client.rig, "POST", path, "", bytes_of_string(body), &created);
+    api_answer_deinit(&created);
+    (void)client_ask(&client, "GET", "/api/v1/configmaps?watch=1", NULL, bytes_of(NULL, 0));
+    client_send(&client);
+    api_rig_run_for(&client.rig, 100);
+    front_drain(client.rig.front, client.rig.world.env, on_drained, &is_drained);
+    api_rig_run_for(&client.rig, 1000);
+    assert_false(is_drained);
+    api_rig_run_for(&client.rig, FRONT_DRAIN_STALL_MS);
+    assert_true(is_drained);
+    client_deinit(&client);
+}
+
 static void an_unhealthy_server_ends_the_watches_and_the_connection(void **cmocka_state)
 {
     struct client client;
@@ -668,6 +699,7 @@ int main(void)
         cmocka_unit_test(a_watch_from_before_the_log_ends_once),
         cmocka_unit_test(a_watch_that_is_not_read_holds_up_no_other),
         cmocka_unit_test(a_stalled_watch_is_reset_early_when_memory_is_low),
+        cmocka_unit_test(a_drain_does_not_wait_for_a_stream_that_is_not_read),
         cmocka_unit_test(an_unhealthy_server_ends_the_watches_and_the_connection),
         cmocka_unit_test(a_body_goes_on_to_a_node_while_it_comes),
         cmocka_unit_test(a_client_that_resets_without_end_loses_its_connection),

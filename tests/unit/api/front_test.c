@@ -335,6 +335,37 @@ static void a_drain_ends_at_its_limit_or_at_the_stop(void **cmocka_state)
     }
 }
 
+static void a_drain_does_not_wait_for_a_client_that_reads_nothing(void **cmocka_state)
+{
+    static char body[1000000];
+    struct speaker watcher;
+    struct api_rig rig;
+    bool is_drained = false;
+    (void)cmocka_state;
+
+    api_rig_init_simulated(&rig);
+    api_rig_make_namespace(&rig, "one");
+    speaker_init(&watcher, &rig);
+    say(&rig, &watcher, "GET /api/v1/configmaps?watch=true HTTP/1.1\r\n\r\n", 100);
+    env_stream_read_stop(watcher.stream);
+    for (int i = 0; i < 4; i++) {
+        struct api_answer created;
+
+        snprintf(body, sizeof body, "{\"metadata\":{\"name\":\"a%d\"},\"data\":{\"a\":\"%0*d\"}}",
+            i, 900000, 0);
+        api_rig_request(
+            &rig, "POST", "/api/v1/namespaces/one/configmaps", "", bytes_of_string(body), &created);
+        api_answer_deinit(&created);
+    }
+    front_drain(rig.front, rig.world.env, on_drained, &is_drained);
+    api_rig_run_for(&rig, 1000);
+    assert_false(is_drained);
+    api_rig_run_for(&rig, FRONT_DRAIN_STALL_MS);
+    assert_true(is_drained);
+    speaker_deinit(&watcher);
+    api_rig_deinit(&rig);
+}
+
 static void a_drain_ends_watches_one_after_another(void **cmocka_state)
 {
     struct speaker watchers[60];
@@ -378,6 +409,7 @@ int main(void)
         cmocka_unit_test(a_front_stops_while_a_client_waits),
         cmocka_unit_test(a_drain_finishes_requests_and_closes_the_rest),
         cmocka_unit_test(a_drain_ends_at_its_limit_or_at_the_stop),
+        cmocka_unit_test(a_drain_does_not_wait_for_a_client_that_reads_nothing),
         cmocka_unit_test(a_drain_ends_watches_one_after_another),
     };
 
