@@ -106,13 +106,14 @@ def a_node_without_the_api_has_not_joined(server, new):
     server.run(KUBECTL + "get node " + new.name)
 
 
-def is_sleeping(seconds):
-    """Whether a process runs this command. The test has its own PID namespace."""
+def sleepers(seconds):
+    """The processes that run this command. The test has its own PID namespace."""
+    found = set()
     for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
         with contextlib.suppress(OSError):
             if path.read_bytes() == b"sleep\0%d\0" % seconds:
-                return True
-    return False
+                found.add(path.parent.name)
+    return found
 
 
 def a_replaced_machine_stops_its_pods(server, first, second, image):
@@ -122,25 +123,26 @@ def a_replaced_machine_stops_its_pods(server, first, second, image):
             "p%d" % seconds, "exec sleep %d" % seconds, nodeName=first.name,
             terminationGracePeriodSeconds=1)))
         server.run(KUBECTL + "create --validate=false -f /root/pod.json")
-        wait_for("the pod runs", lambda: is_sleeping(seconds))
+        return wait_for("the pod runs", lambda: sleepers(seconds))
 
-    def expect_replaced(host, seconds):
-        wait_for("the former machine stops its container", lambda: not is_sleeping(seconds))
+    def expect_replaced(host, seconds, former):
+        wait_for("the former machine stops its container", lambda: not former & sleepers(seconds))
         expect_refusal(host, "reckon doctor", 1, "locked out.*another machine has joined")
 
-    start_pod(first, 4711)
+    former = start_pod(first, 4711)
     first.run("systemctl stop reckon-agent")
     server.run(KUBECTL + "delete node " + first.name)
     server.run(KUBECTL + "delete pod p4711 --force")
     second.run("reckon join --name %s %s" % (first.name, token(server)))
-    assert is_sleeping(4711)
+    assert sleepers(4711) == former
     first.run("systemctl start reckon-agent >/dev/null 2>&1 &")
-    expect_replaced(first, 4711)
+    expect_replaced(first, 4711, former)
 
-    # Now the former machine's agent is running.
-    start_pod(second, 4712)
+    # Now the former machine's agent is running, and its pod moves to the new machine.
+    former = start_pod(second, 4712)
     first.run("reckon join " + token(server, "--node " + first.name))
-    expect_replaced(second, 4712)
+    expect_replaced(second, 4712, former)
+    wait_for("the new machine runs the pod", lambda: sleepers(4712))
 
 
 def main():
