@@ -155,6 +155,7 @@ enum exit_code run_backtest(const struct arguments *arguments)
     struct admission_command command;
     struct doc objects, answer;
     enum exit_code code;
+    bool is_partial;
 
     if (arguments->filename == NULL ||
         (output != NULL && strcmp(output, "json") != 0 && strcmp(output, "yaml") != 0)) {
@@ -173,7 +174,8 @@ enum exit_code run_backtest(const struct arguments *arguments)
         }
         summarize(&answer, summary);
     }
+    is_partial = coverage_notes_has(&answer, "timeout");
     code = admission_command_finish(&command, "backtest");
     (void)fputs(summary, stdout);
-    return code == EXIT_CODE_OK && coverage_notes_has(&answer, "timeout") ? EXIT_CODE_FAILED : code;
+    return code == EXIT_CODE_OK && is_partial ? EXIT_CODE_FAILED : code;
 }

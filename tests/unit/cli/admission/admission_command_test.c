@@ -58,3 +58,14 @@ TEST_WITH(a_backtest_prints_its_findings_and_totals, setup, teardown)
                                     "Checked 9 writes after revision 5: 2 refused, 0 warned, 0 "
                                     "audited, 0 pruned.\nOnly the first"));
 }
+
+TEST_WITH(a_backtest_that_ran_out_of_time_fails, setup, teardown)
+{
+    char file[128];
+
+    (void)snprintf(file, sizeof file, "%s/answer", paper.dir);
+    kubectl_paper_answer(
+        &paper, "{\"coverage\":{\"missing\":[{\"reason\":\"timeout\",\"message\":\"late\"}]}}", 0);
+    assert_int_equal(reckon_rig_run(&rig, "backtest", "-f", file, NULL), 1);
+    assert_non_null(strstr(rig.err, "Warning: late."));
+}
