@@ -251,7 +251,7 @@ TEST(every_flag_has_an_effect_or_a_warning_or_is_refused)
     reckon_rig_init(&rig, RECKON);
     kubectl_paper_init(&paper);
     kubectl_paper_answer(
-        &paper, "{\"items\":[{\"object\":{\"namespace\":\"a\"}}],\"range\":{}}", 0);
+        &paper, "{\"items\":[{\"object\":{\"namespace\":\"a\"}}],\"range\":{},\"coverage\":{}}", 0);
     assert_int_equal(chdir(rig.dir), 0);
     file = fopen("input.json", "w");
     assert_non_null(file);
