@@ -40,6 +40,30 @@ def accepted_finding(user):
     user.run(user.command)
 
 
+@follows("For Secrets, secrets/metadata is enough")
+def unreadable_secret(user):
+    def grant(name, **rule):
+        user.create("Role", name, rules=[{"apiGroups": [""], **rule}])
+        user.create("RoleBinding", name, subjects=subjects, roleRef={"kind": "Role", "name": name})
+
+    subjects = [user.account._asdict()]
+    grant("editor", resources=["pods", "namespaces"], verbs=["*"])
+    for role in ("view", "reckon:rollback"):
+        user.create("ClusterRoleBinding", "%s-%s" % (user.namespace.name, role), subjects=subjects,
+                    roleRef={"kind": "ClusterRole", "name": role})
+    user.create("Secret", "login", stringData={"password": "1"})
+    reader = user.create("Pod", "reader", spec={"containers": [{
+        "name": "app", "image": "app", "env": [{"name": "A", "valueFrom": {
+            "secretKeyRef": {"name": "login", "key": "password"}}}]}]})
+    good = user.mark()
+    user.delete(reader)
+    command = "reckon rollback %s --to %d --dry-run --fail-on-breakage --kubeconfig %s" % (
+        reader, good, user.kubeconfig(user.account))
+    user.run(command, fails=True)
+    grant("keys", resources=[user.printed(r"For Secrets, (\S+) is enough")], verbs=["get", "list"])
+    user.run(command)
+
+
 @follows("to confirm, use --delete-data (deleteData", "To apply it anyway: ",
          "--delete-data accepts that")
 def data_loss(user):
