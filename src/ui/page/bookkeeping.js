@@ -17,13 +17,16 @@ const CONTROLLERS = new Set([
 // For a mirror, the initial objects are those that it found when it started.
 const isBootstrap = (who) => (who.user === "system:reckon" && !who.agent) || who.authorSource === "initial";
 
+// Each join of a node revokes the earlier certificates of its name, whether or not there are any.
+const isJoin = (object, who) => who.user === "reckon:admission" && object.name.startsWith("node.");
+
 // `item` is a change from /record/history or a difference from /record/diff.
 export function isBookkeeping(item) {
   const { object } = item;
   const authors = authorsOf(item);
 
   return RESOURCES.has(`${object.group}/${object.resource}`) ||
-    (authors.length > 0 && authors.every((author) => isBootstrap(author) || CONTROLLERS.has(author.reactor)));
+    (authors.length > 0 && authors.every((author) => isBootstrap(author) || isJoin(object, author) || CONTROLLERS.has(author.reactor)));
 }
 
 // The items that a view with these parameters shows.
