@@ -69,9 +69,8 @@ TEST(a_mirror_pod_gives_its_node_no_access)
         &rig, 422, "PATCH", PODS "/p", MERGE, "{metadata: {annotations: {" MIRROR ": a}}}");
     kubelet_rig_ask(
         &rig, 422, "PATCH", PODS "/m/status", NODE MERGE, "{metadata: {annotations: null}}");
-    assert_null(tree_at(kubelet_rig_ask(&rig, 200, "PATCH", PODS "/m/status", NODE MERGE,
-                            "{metadata: {labels: {a: b}}}"),
-        "metadata.labels"));
+    kubelet_rig_ask(
+        &rig, 403, "PATCH", PODS "/m/status", NODE MERGE, "{metadata: {labels: {a: b}}}");
     kubelet_rig_ask(&rig, 200, "PATCH", PODS "/m", MERGE, "{metadata: {labels: {a: b}}}");
     kubelet_rig_ask(&rig, 403, "GET", "/api/v1/namespaces/default/secrets/s", NODE, "");
 }
