@@ -72,11 +72,30 @@ static void answer_append(struct rig_server *puppet, uint64_t id, const struct f
         bytes_of(head, message_append_result_put(head, &result)), bytes_of(NULL, 0));
 }
 
+/* A puppet has no log to compare, so it knows no fingerprint. */
+static void answer_chain(struct rig_server *puppet, uint64_t id, struct bytes payload)
+{
+    struct message_chain message;
+    uint8_t head[MESSAGE_HEAD_MAX];
+    struct bytes part;
+
+    CHECK(message_chain_get(payload, &message) == ERR_OK);
+    message.is_reply = true;
+    message.fingerprint = 0;
+    message.wall_ms = env_wall_ms(env_sim_host_env(puppet->host));
+    part = bytes_of(head, message_chain_put(head, &message));
+    (void)peers_send(puppet->peers, id, FRAME_CHAIN, &part, 1);
+}
+
 void puppet_on_frame(void *data, uint64_t id, struct frame *frame)
 {
     struct rig_server *puppet = data;
     struct message_commit commit;
 
+    if (frame->type == FRAME_CHAIN) {
+        answer_chain(puppet, id, frame_payload(frame));
+        return;
+    }
     if (frame->type == FRAME_VOTE && puppet->is_voting) {
         answer_vote(puppet, id, frame_payload(frame));
     } else if (frame->type == FRAME_APPEND && puppet->is_acking) {
