@@ -339,6 +339,11 @@ void replica_read_tick(struct replica *replica, uint64_t now_ms)
     expire(replica, &replica->reads_round, now_ms);
     expire(replica, &replica->reads_apply, now_ms);
     if (replica->role == REPLICA_LEADER) {
+        /* The voter whose answer is missing may have been removed. */
+        if (replica->is_round_open && is_confirmed(replica)) {
+            confirm_reads(replica);
+            replica_read_applied(replica);
+        }
         if (replica->is_round_open && now_ms - replica->round_ms >= replica->options.heartbeat_ms) {
             send_round(replica);
         }

@@ -271,6 +271,33 @@ static void an_answer_to_reads_that_gave_up_serves_no_later_ones(void **cmocka_s
     assert_int_equal(second.result, ERR_OK);
 }
 
+static int setup_pair(void **cmocka_state)
+{
+    (void)cmocka_state;
+    replica_rig_init(&rig, 1, 1);
+    rig_start_all(&rig, 2);
+    return 0;
+}
+
+/* A puppet confirms no read. */
+static void a_read_does_not_wait_for_a_voter_that_is_removed(void **cmocka_state)
+{
+    struct rig_server *server = &rig.servers[0];
+    struct rig_change removal;
+    struct rig_read read;
+
+    (void)cmocka_state;
+    rig.servers[1].is_voting = rig.servers[1].is_acking = true;
+    rig_commit(rig_leader(&rig), 1);
+    assert_int_equal(rig_read(server, &read), ERR_OK);
+    rig_run_ms(&rig, 10);
+    assert_int_equal(read.answers, 0);
+    assert_int_equal(rig_change(server, &removal, REPLICA_REMOVE, 2, ""), ERR_OK);
+    rig_wait_change(&rig, &removal);
+    rig_wait_read(&rig, &read);
+    assert_int_equal(read.result, ERR_OK);
+}
+
 #define THREE(test) cmocka_unit_test_setup_teardown(test, setup_three, teardown)
 #define ONE(test) cmocka_unit_test_setup_teardown(test, setup_one, teardown)
 #define PUPPETS(test) cmocka_unit_test_setup_teardown(test, setup_puppets, teardown)
@@ -287,6 +314,8 @@ int main(void)
         PUPPETS(reads_share_one_confirmation),
         PUPPETS(a_server_of_a_later_term_confirms_nothing),
         PUPPETS(an_answer_to_reads_that_gave_up_serves_no_later_ones),
+        cmocka_unit_test_setup_teardown(
+            a_read_does_not_wait_for_a_voter_that_is_removed, setup_pair, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
