@@ -306,11 +306,10 @@ void exchange_read(struct exchange *exchange, bool is_local, exchange_step_fn on
     }
     if (exchange->stage != NULL) {
         local_view = exchange->stage->commands.view;
+        is_local = true;
     }
-    /* Only the core's views have heartbeats. */
-    if (exchange->stage != NULL ||
-        (!has_heartbeats(exchange) && (is_local || core_is_newest(exchange->shared->core,
-                                                       view_stat(local_view)->revision)))) {
+    if (is_local || (!has_heartbeats(exchange) &&
+                        core_is_newest(exchange->shared->core, view_stat(local_view)->revision))) {
         view_release(&exchange->view);
         exchange->view = view_ref(local_view);
         continue_after_read(exchange, on_step);
@@ -319,7 +318,7 @@ void exchange_read(struct exchange *exchange, bool is_local, exchange_step_fn on
     if (!begin_waiting(exchange, on_step)) {
         return;
     }
-    exchange->read = (struct core_read){.is_local = is_local, .on_done = on_read_done};
+    exchange->read = (struct core_read){.on_done = on_read_done};
     core_read(exchange->shared->core, exchange->shared->env, &exchange->read);
 }
 

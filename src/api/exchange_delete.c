@@ -5,7 +5,6 @@
 #include "api/admission/eviction.h"
 #include "api/admission/exchange_admission.h"
 #include "api/answer.h"
-#include "api/watch/exchange_renewals.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/text.h"
 #include "base/timestamp.h"
@@ -157,22 +156,19 @@ static void fail_precondition(struct exchange *exchange, const char *what, struc
     exchange_fail(exchange, failure);
 }
 
-static bool check_preconditions(
-    struct exchange *exchange, const struct object *object, const struct doc *old)
+static bool check_preconditions(struct exchange *exchange, const struct doc *old)
 {
     const struct doc *wanted = doc_get(&exchange->options, bytes_of_string("preconditions"));
     struct bytes uid = tree_text(wanted, "uid");
     struct bytes version = tree_text(wanted, "resourceVersion");
     struct bytes uid_found = answer_text_at(old, "metadata", "uid");
     struct bytes version_found = answer_text_at(old, "metadata", "resourceVersion");
-    uint64_t revision;
 
     if (uid.size > 0 && !bytes_are_equal(uid, uid_found)) {
         fail_precondition(exchange, "UID", uid, uid_found, "deleted and then recreated");
         return false;
     }
-    if (version.size > 0 && !(text_read_uint(version, &revision) &&
-                                exchange_renewals_is_current(exchange, object, revision))) {
+    if (version.size > 0 && !bytes_are_equal(version, version_found)) {
         fail_precondition(exchange, "ResourceVersion", version, version_found, "modified");
         return false;
     }
@@ -406,7 +402,7 @@ static void on_object_read(struct exchange *exchange)
         exchange_fail_err(exchange, err);
         return;
     }
-    if (!check_preconditions(exchange, object, &doc)) {
+    if (!check_preconditions(exchange, &doc)) {
         return;
     }
     memcpy(exchange->uid, object_uid(object), sizeof exchange->uid);

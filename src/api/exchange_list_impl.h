@@ -32,26 +32,18 @@ struct exchange_watch {
     struct exchange_watch_catchup catchup; /* Changes older than the watch cache. */
     struct arena arena;                    /* Reset after each change. */
     uint64_t revision;                     /* All changes up to this revision were processed. */
-    uint64_t start_revision; /* The initial state covers changes up to this revision. */
-    uint64_t deadline_ms;    /* When the watch ends, by env_now_ms(). */
-    uint64_t bookmark_ms;    /* When the next bookmark is due; 0 without bookmarks. */
-    struct view_list state;  /* The initial objects to send; valid while exchange->view is held. */
-    struct object_map renewed; /* The heartbeats that were sent (exchange_renewals.h). */
-    size_t work;               /* Work done in this time slice, in bytes copied. */
-    size_t held;               /* Of the memory for watches. */
-    bool awaits_memory;        /* For its next event. */
-    bool is_telling;           /* Initial objects remain to be sent. */
-    bool ends_with_namespace;  /* The user's permission is limited to the namespace. */
-    bool has_columns;          /* A table's columns were sent. */
-    bool is_busy;              /* Events are being passed to the connection. */
+    uint64_t start_revision;  /* The initial state covers changes up to this revision. */
+    uint64_t deadline_ms;     /* When the watch ends, by env_now_ms(). */
+    uint64_t bookmark_ms;     /* When the next bookmark is due; 0 without bookmarks. */
+    struct view_list state;   /* The initial objects to send; valid while exchange->view is held. */
+    size_t work;              /* Work done in this time slice, in bytes copied. */
+    size_t held;              /* Of the memory for watches. */
+    bool awaits_memory;       /* For its next event. */
+    bool is_telling;          /* Initial objects remain to be sent. */
+    bool ends_with_namespace; /* The user's permission is limited to the namespace. */
+    bool has_columns;         /* A table's columns were sent. */
+    bool is_busy;             /* Events are being passed to the connection. */
 };
-
-struct exchange;
-
-/* Append an event, and pass events to the client. ERR_TOO_BIG, ERR_NO_MEMORY. */
-MUST_USE enum err exchange_watch_add_event(
-    struct exchange *exchange, const char *type, const struct doc *doc, struct buffer *out);
-void exchange_watch_send(struct exchange *exchange, const struct buffer *event);
 
 /* The parsed query parameters of a list or watch. */
 struct exchange_list {

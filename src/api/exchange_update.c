@@ -4,7 +4,6 @@
 
 #include "api/admission/exchange_claim_access.h"
 #include "api/answer.h"
-#include "api/watch/exchange_renewals.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/text.h"
 #include "base/uuid.h"
@@ -119,8 +118,7 @@ static bool check_expectations(struct exchange *exchange, const struct object *o
                           "metadata.resourceVersion: Invalid value: \"%.*s\"", TEXT_OF(version)));
         return false;
     }
-    if (object != NULL && revision != 0 &&
-        !exchange_renewals_is_current(exchange, object, revision)) {
+    if (object != NULL && revision != 0 && revision != object_revision(object)) {
         exchange_fail(exchange, failure_modified(&exchange->arena, exchange->route.kind, name));
         return false;
     }

@@ -7,7 +7,6 @@
 #include "api/list/exchange_candidates.h"
 #include "api/list/exchange_choice.h"
 #include "api/list/exchange_neighbour.h"
-#include "api/watch/exchange_renewals.h"
 #include "api/watch/exchange_shared_events.h"
 #include "api/watch/exchange_watch_limits.h"
 #include "api/watch/watch_memory.h"
@@ -65,7 +64,7 @@ static enum err write_event(
 }
 
 /* The sink may ask for more before it returns, which could end and free the watch. */
-void exchange_watch_send(struct exchange *exchange, const struct buffer *event)
+static void send_event(struct exchange *exchange, const struct buffer *event)
 {
     exchange->watch.is_busy = true;
     exchange->sink->on_streamed(exchange->sink_data, buffer_bytes(event));
@@ -81,7 +80,7 @@ static void end_with(struct exchange *exchange, struct failure failure)
     buffer_init(&event, EVENT_MAX);
     if (failure_doc(&failure, &exchange->watch.arena, &doc) == ERR_OK &&
         write_event(exchange, "ERROR", &doc, &event) == ERR_OK) {
-        exchange_watch_send(exchange, &event);
+        send_event(exchange, &event);
     }
     end_stream(exchange);
 }
@@ -117,7 +116,7 @@ static bool is_plain(const struct exchange *exchange)
            exchange->watch.selector.name.size == 0;
 }
 
-enum err exchange_watch_add_event(
+static enum err add_event(
     struct exchange *exchange, const char *type, const struct doc *doc, struct buffer *out)
 {
     struct doc object;
@@ -132,7 +131,7 @@ static enum err add_told(struct exchange *exchange, const char *type, const stru
 {
     enum err err = exchange_unseal(exchange, object, &exchange->watch.arena, doc);
 
-    return err == ERR_OK ? exchange_watch_add_event(exchange, type, doc, out) : err;
+    return err == ERR_OK ? add_event(exchange, type, doc, out) : err;
 }
 
 static enum err add_bookmark(
@@ -156,8 +155,7 @@ static enum err add_bookmark(
     tree_set(
         &tree, &doc, "apiVersion", doc_string(object_doc_version(kind, &exchange->watch.arena)));
     tree_set(&tree, &doc, "metadata", metadata);
-    return tree.err == ERR_OK ? exchange_watch_add_event(exchange, "BOOKMARK", &doc, out)
-                              : tree.err;
+    return tree.err == ERR_OK ? add_event(exchange, "BOOKMARK", &doc, out) : tree.err;
 }
 
 /* -- The state as events ----------------------------------------------------------------------- */
@@ -647,7 +645,7 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
         watch->bookmark_ms = exchange_watch_next_bookmark(watch, now_ms);
         if (watch->revision > watch->start_revision &&
             add_bookmark(exchange, watch->revision, false, &event) == ERR_OK) {
-            exchange_watch_send(exchange, &event);
+            send_event(exchange, &event);
         }
     }
     if (now_ms >= watch->deadline_ms || exchange_watch_is_cut_off(exchange)) {
@@ -657,8 +655,6 @@ void exchange_watch_tick(struct exchange *exchange, uint64_t now_ms)
         exchange_watch_advance(exchange);
     } else if (event.size > 0 || watch->awaits_memory) {
         exchange_watch_advance(exchange);
-    } else {
-        exchange_renewals_tick(exchange);
     }
 }
 
@@ -795,6 +791,5 @@ void exchange_watch_deinit(struct exchange *exchange)
         }
         list_remove(&exchange->watch.link);
         arena_deinit(&exchange->watch.arena);
-        object_map_deinit(&exchange->watch.renewed);
     }
 }
