@@ -289,7 +289,9 @@ void exchange_run_query(
         inquiry->requester.is_rollback =
             inquiry->question.verb == QUERY_HISTORY &&
             (inquiry->question.request.revision != 0 || inquiry->question.request.release.size > 0);
-        limit_time(&inquiry->requester, exchange);
+        if (exchange->errand.meter.deadline_ms != 0) { /* An import of audit events has none. */
+            limit_time(&inquiry->requester, exchange);
+        }
         inquiry->data = exchange;
         inquiry->on_done = on_inquired;
         core_inquire(exchange->shared->core, exchange->shared->env, inquiry);
