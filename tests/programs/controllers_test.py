@@ -190,7 +190,8 @@ def permissions(side):
             for rule in one.get("rules") or []:
                 found |= set(itertools.product([place], *(rule.get(field, [""]) for field in (
                     "apiGroups", "resources", "resourceNames", "nonResourceURLs", "verbs"))))
-    return {one for one in found if "metrics.k8s.io" not in one}
+    # The scheduler needs resourceclaims/binding since Kubernetes 1.36.
+    return {one for one in found if not {"metrics.k8s.io", "resourceclaims/binding"} & set(one)}
 
 
 def flow_control(side):
