@@ -34,8 +34,14 @@ def hurry_until(group, what, is_done):
 
 
 def wait_until_shipped(group, numbers):
-    hurry_until(group, "the backup is complete", lambda: all(
-        (status := group.status(one))["backupIndex"] == status["appliedIndex"] for one in numbers))
+    """A jump while an entry waits looks like a lag, whose record is the next entry to wait. So the
+    clock jumps only while the backup does not work."""
+    def is_shipped():
+        statuses = [group.status(one) for one in numbers]
+        if not any(status["backup"] == "ok" for status in statuses):
+            group.hurry()
+        return all(status["backupIndex"] == status["appliedIndex"] for status in statuses)
+    wait_for("the backup is complete", is_shipped)
 
 
 def let_retention_run(group):
