@@ -5,7 +5,7 @@ find_program(CCACHE ccache)
 if(CCACHE)
     set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE} CACHE STRING "Runs the compiler")
 endif()
-project(reckon VERSION 0.11.0 LANGUAGES C)
+project(reckon VERSION 0.12.0 LANGUAGES C)
 # One file is C++ (src/cel/regex/cel_re2.cc). The C compiler's driver compiles it, so that both languages
 # have the same sanitizers, and nothing links the shared libstdc++.
 set(CMAKE_CXX_COMPILER ${CMAKE_C_COMPILER})
