@@ -19,7 +19,6 @@
  * Owner    create/destroy on the core thread; destroyed after every front has stopped.
  * Thread   stated at each function.
  * Limit    CORE_CHANGES_MAX changes wait for fronts that do not keep up; then the feed is reset.
- *          Requests and answers of all fronts: CORE_HELD_MAX bytes, or the memory budget if less.
  * Promise  every write and read is answered exactly once, on the thread it came from, and never
  *          before the call that began it has returned.
  */
@@ -102,7 +101,8 @@ struct core_write {
 };
 
 struct core_read {
-    bool is_local; /* Whatever this server has will do. */
+    bool is_local;       /* Whatever this server has will do. */
+    uint32_t timeout_ms; /* 0: the default of the log. */
     core_read_fn on_done;
     enum err result;
     struct view *view;            /* The caller's; NULL unless result is ERR_OK. */

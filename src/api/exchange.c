@@ -444,9 +444,21 @@ static bool permit_impersonation(struct exchange *exchange, const struct rbac_ac
     return exchange_require(exchange, action, on_token_verified);
 }
 
+/* A CRD may have arrived meanwhile. */
+static void on_barrier_passed(struct exchange *exchange)
+{
+    exchange_custom_route(exchange);
+    exchange_custom_catch_up(exchange, on_routed);
+}
+
 static void on_token_verified(struct exchange *exchange)
 {
-    if (exchange_authenticate(exchange, permit_impersonation)) {
+    if (!exchange_authenticate(exchange, permit_impersonation)) {
+        return;
+    }
+    if (exchange->route.place == ROUTE_RECORD || exchange->past.is_asked) {
+        exchange_pass_barrier(exchange, on_barrier_passed);
+    } else {
         exchange_custom_catch_up(exchange, on_routed);
     }
 }

@@ -17,7 +17,11 @@
 #include "state/command_pack.h"
 #include "state/object_heartbeat.h"
 
-enum { SALT_SIZE = 16 };
+enum {
+    SALT_SIZE = 16,
+    BARRIER_MS = 5000, /* How long a history request waits for a quorum. An election is shorter. */
+    BARRIER_SHARE = 4  /* It leaves all but this part of a shorter timeout to the query. */
+};
 
 void exchange_release(struct exchange *exchange)
 {
@@ -224,6 +228,84 @@ void exchange_await_state(struct exchange *exchange, exchange_step_fn on_step)
     } else if (begin_waiting(exchange, on_step)) {
         exchange->read = (struct core_read){.on_done = on_state_awaited};
         core_read(exchange->shared->core, exchange->shared->env, &exchange->read);
+    }
+}
+
+/* A backtest is the only POST that never writes. */
+static bool needs_quorum(const struct exchange *exchange)
+{
+    return exchange->route.place == ROUTE_RECORD && text_is(exchange->head->method, "POST") &&
+           !text_is(exchange->route.document, "backtest");
+}
+
+static void on_barrier_read(struct core_read *read);
+
+static void ask_barrier(struct exchange *exchange, exchange_step_fn on_step, bool is_local)
+{
+    const uint64_t now_ms = env_now_ms(exchange->shared->env);
+    const uint64_t deadline_ms = exchange->past.barrier_deadline_ms;
+
+    if (begin_waiting(exchange, on_step)) {
+        exchange->read = (struct core_read){.is_local = is_local,
+            .timeout_ms = deadline_ms > now_ms ? (uint32_t)(deadline_ms - now_ms) : 1,
+            .on_done = on_barrier_read};
+        core_read(exchange->shared->core, exchange->shared->env, &exchange->read);
+    }
+}
+
+/* Handlers use this thread's view, which can arrive after the core's answer. The answer to a
+ * further, local read follows the batches that are on their way. */
+static void on_barrier_read(struct core_read *read)
+{
+    struct exchange *exchange = LIST_ITEM(read, struct exchange, read);
+    struct exchange_past *past = &exchange->past;
+
+    if (read->result == ERR_OK && !read->is_local) {
+        past->barrier_revision = view_stat(read->view)->revision;
+    }
+    view_release(&read->view);
+    if (!exchange_stop_waiting(exchange)) {
+        return;
+    }
+    if (read->result == ERR_OK &&
+        view_stat(exchange->shared->window.view)->revision < past->barrier_revision) {
+        if (env_now_ms(exchange->shared->env) < past->barrier_deadline_ms) {
+            ask_barrier(exchange, exchange->on_step, true);
+            return;
+        }
+        read->result = ERR_TIMEOUT;
+    }
+    if (read->result == ERR_NO_SPACE || (read->result != ERR_OK && needs_quorum(exchange))) {
+        fail_read(exchange);
+        return;
+    }
+    past->is_unconfirmed = read->result != ERR_OK;
+    exchange_activity_run(exchange, exchange->on_step);
+}
+
+static uint64_t barrier_wait_ms(const struct exchange *exchange)
+{
+    const struct exchange_meter *meter = &exchange->errand.meter;
+    const uint64_t share_ms = (meter->deadline_ms - meter->begun_ms) / BARRIER_SHARE;
+
+    if (needs_quorum(exchange)) {
+        return (uint64_t)2 * BARRIER_MS; /* As long as a GET. */
+    }
+    return meter->deadline_ms != 0 && share_ms < BARRIER_MS ? share_ms : BARRIER_MS;
+}
+
+void exchange_pass_barrier(struct exchange *exchange, exchange_step_fn on_step)
+{
+    const struct exchange_shared *shared = exchange->shared;
+
+    if (core_is_newest(shared->core, view_stat(shared->window.view)->revision)) {
+        on_step(exchange);
+    } else if (core_is_isolated(shared->core) && !needs_quorum(exchange)) {
+        exchange->past.is_unconfirmed = true;
+        on_step(exchange);
+    } else {
+        exchange->past.barrier_deadline_ms = env_now_ms(shared->env) + barrier_wait_ms(exchange);
+        ask_barrier(exchange, on_step, false);
     }
 }
 

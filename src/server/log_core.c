@@ -149,8 +149,10 @@ static enum err read_newest(void *data, struct core_read *request)
     if (reading == NULL) {
         return ERR_NO_MEMORY;
     }
-    *reading = (struct reading){
-        .read = {.on_done = on_read_done}, .request = request, .log_core = log_core};
+    *reading =
+        (struct reading){.read = {.timeout_ms = request->timeout_ms, .on_done = on_read_done},
+            .request = request,
+            .log_core = log_core};
     err = replica_read(log_core->replica, &reading->read);
     if (err != ERR_OK) {
         free(reading);

@@ -221,6 +221,18 @@ struct doc exchange_past_missing(struct exchange *exchange, const struct schema_
     return coverage_list(&coverage, COVERAGE_ANY);
 }
 
+struct bytes exchange_past_describe_end(struct exchange *exchange)
+{
+    return coverage_describe_end(
+        &exchange->arena, view_stat(exchange->shared->window.view)->revision, 0);
+}
+
+void exchange_past_fail_unconfirmed(struct exchange *exchange, struct bytes what)
+{
+    exchange_reject(exchange, 503, "ServiceUnavailable", "%.*s, but %.*s", TEXT_OF(what),
+        TEXT_OF(exchange_past_describe_end(exchange)));
+}
+
 void exchange_past_fail_absent(
     struct exchange *exchange, const struct coverage_start *start, struct bytes what)
 {
@@ -255,6 +267,8 @@ static void fail_past(struct exchange *exchange)
         exchange_reject(exchange, 410, "Expired", "%s", past_read->error.text);
     } else if (past_read->result == ERR_GONE) {
         fail_too_old(exchange);
+    } else if (past_read->result == ERR_NOT_FOUND && exchange->past.is_unconfirmed) {
+        exchange_past_fail_unconfirmed(exchange, bytes_of_string("the log has no such revision"));
     } else if (past_read->result == ERR_EXISTS && past_read->gone.size > 0) {
         exchange_reject(exchange, 404, "NotFound",
             "this object exists, so there is nothing to undelete; reckon history lists any earlier "
@@ -279,7 +293,9 @@ static void warn_of_missing(struct exchange *exchange)
     FOR_EACH (omission, &missing) {
         exchange_warn(exchange, GET_TEXT(omission, Omission.message));
     }
-    if (missing.count == 0) {
+    if (exchange->past.is_unconfirmed) {
+        exchange_warn(exchange, exchange_past_describe_end(exchange));
+    } else if (missing.count == 0) {
         exchange_mirror_warn_of_delay(exchange);
     }
 }

@@ -26,8 +26,10 @@ struct exchange_past_read {
 
 struct exchange_past {
     bool is_asked;
-    struct bytes path;   /* As received, with "/at/WHEN". */
-    struct bytes moment; /* The WHEN segment of the path. */
+    bool is_unconfirmed; /* The read barrier failed, so the log may lack acknowledged changes. */
+    uint64_t barrier_revision, barrier_deadline_ms; /* Private to exchange_pass_barrier(). */
+    struct bytes path;                              /* As received, with "/at/WHEN". */
+    struct bytes moment;                            /* The WHEN segment of the path. */
     struct when when;
     struct object_key_bytes gone; /* The key of a deleted object whose last version is requested. */
     struct exchange_past_read *read;       /* Owned; NULL before the first read of the past. */
@@ -40,6 +42,20 @@ struct exchange_past {
 
 /* Strip "/at/WHEN" from the URL. */
 void exchange_past_find(struct exchange *exchange);
+
+/*
+ * The read barrier of all requests below /record and /at (exchange_core.c). `on_step` runs once
+ * this thread's view and the log have every change that was acknowledged before the request. If the
+ * server cannot confirm that, a request that could write fails as a GET does. Any other goes on
+ * with past.is_unconfirmed.
+ */
+void exchange_pass_barrier(struct exchange *exchange, void (*on_step)(struct exchange *exchange));
+
+/* For a request with past.is_unconfirmed: the sentence that says where the log ends. */
+struct bytes exchange_past_describe_end(struct exchange *exchange);
+
+/* Respond with 503: the log has no `what`, but may not be current. */
+void exchange_past_fail_unconfirmed(struct exchange *exchange, struct bytes what);
 
 /* Set past.request, and warn of the parameters that are ignored. False: the response has been
  * sent. */

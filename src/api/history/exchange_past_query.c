@@ -291,7 +291,11 @@ static void answer_as(struct exchange *exchange, const char *type)
             failure.causes = &cause;
             failure.causes_count = 1;
         }
-        exchange_fail(exchange, failure);
+        if (core->result == ERR_NOT_FOUND && exchange->past.is_unconfirmed) {
+            exchange_past_fail_unconfirmed(exchange, failure.message);
+        } else {
+            exchange_fail(exchange, failure);
+        }
         return;
     }
     buffer_clear(&exchange->reply.body);
@@ -378,6 +382,7 @@ void exchange_tell(struct exchange *exchange)
     if (core_is_isolated(exchange->shared->core) || core_is_disk_full(exchange->shared->core)) {
         inquiry->core.flags |= QUERY_UNWRITABLE;
     }
+    inquiry->core.flags |= exchange->past.is_unconfirmed ? QUERY_UNCONFIRMED : 0;
     inquiry->core.now_ms = env_wall_ms(exchange->shared->env);
     inquiry->core.roots = exchange->shared->seal_keys.base;
     buffer_init(&inquiry->core.answer, RESPONSE_MAX);
@@ -401,6 +406,9 @@ static void answer_proof(struct exchange *exchange)
 {
     struct bytes proof = exchange->past.inquiry->proof;
 
+    if (exchange->past.is_unconfirmed) {
+        exchange_warn(exchange, exchange_past_describe_end(exchange));
+    }
     answer_as(exchange, proof_content_type(proof));
 }
 

@@ -32,8 +32,9 @@ enum coverage_reason {
     COVERAGE_FUTURE = 64,
     COVERAGE_SCOPE = 128,
     COVERAGE_TIMEOUT = 256,
-    COVERAGE_UNRECORDED = 512, /* Requests that a server could not write to the log. */
-    COVERAGE_ANY = 1023
+    COVERAGE_UNRECORDED = 512,   /* Requests that a server could not write to the log. */
+    COVERAGE_UNCONFIRMED = 1024, /* Changes that other servers may have. */
+    COVERAGE_ANY = 2047
 };
 
 /* What is asked, and by whom. Everything is borrowed. */
@@ -121,6 +122,11 @@ void coverage_stop(struct coverage *coverage);
 
 /* State that a list ends after `count` of `noun`, such as "items". Accepts NULL. */
 void coverage_add_limit(struct coverage *coverage, uint32_t count, const char *noun);
+
+/* State that the cluster may have changes after those in `question.types`, and the sentence for it.
+ * `time_ms` is 0 if it is not known. */
+void coverage_add_unconfirmed(struct coverage *coverage);
+struct bytes coverage_describe_end(struct arena *arena, uint64_t revision, uint64_t time_ms);
 
 /* State what the log lacks of `period`. Only the first call does. Errors as past_changes(). */
 MUST_USE enum err coverage_check_asked(struct coverage *coverage);

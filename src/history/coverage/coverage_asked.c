@@ -3,6 +3,7 @@
 #include "history/coverage/coverage_impl.h"
 
 #include "base/text.h"
+#include "base/timestamp.h"
 #include "base/try.h"
 
 void coverage_ask(
@@ -37,6 +38,37 @@ void coverage_add_limit(struct coverage *coverage, uint32_t count, const char *n
             text_format(
                 coverage->tree.arena, "the list ends at its limit, after %u %s", count, noun));
     }
+}
+
+/* Even an answer about an earlier period can change, by a redaction or a late access record. Only
+ * a period that reaches the end of the log gets a time from which the state is not known. */
+void coverage_add_unconfirmed(struct coverage *coverage)
+{
+    const struct when last = {.revision = view_stat(coverage->question.types)->revision};
+    const struct coverage_period *period = &coverage->period;
+    const bool reaches_end =
+        period->to.revision == 0 || (period->ends_at_time && period->to.revision >= last.revision);
+    struct past_point end;
+
+    if (past_find(coverage->question.log, &last, &end) != ERR_OK) {
+        end.time_ms = 0;
+    }
+    coverage_add_interval(coverage, COVERAGE_UNCONFIRMED,
+        doc_string(coverage_describe_end(coverage->tree.arena, last.revision, end.time_ms)),
+        reaches_end ? end.time_ms : 0, 0);
+}
+
+struct bytes coverage_describe_end(struct arena *arena, uint64_t revision, uint64_t time_ms)
+{
+    char time[TIMESTAMP_SIZE + 1] = "";
+
+    if (time_ms != 0) {
+        timestamp_write(time_ms < TIMESTAMP_MS_MAX ? time_ms : TIMESTAMP_MS_MAX, time);
+    }
+    return text_format(arena,
+        "this server has no quorum or is behind, so any changes after revision %llu%s%s%s are "
+        "missing",
+        (unsigned long long)revision, time_ms != 0 ? ", " : "", time, time_ms != 0 ? "," : "");
 }
 
 enum err coverage_check_asked(struct coverage *coverage)

@@ -25,8 +25,9 @@ enum query_flag {
     QUERY_WHOLE = 8,            /* Include the fields of created and deleted objects. */
     QUERY_HUNKS = 16,           /* Add hunks to fields (history/diff/field_hunks.h). */
     QUERY_SECRET_METADATA = 32, /* The user may not read Secrets: hide their annotations too. */
-    QUERY_UNWRITABLE = 64, /* The server has no quorum or a full disk, so access records wait. */
-    QUERY_BRIEF = 128      /* Summarize long values (diff_brief_doc()). */
+    QUERY_UNWRITABLE = 64,  /* The server has no quorum or a full disk, so access records wait. */
+    QUERY_BRIEF = 128,      /* Summarize long values (diff_brief_doc()). */
+    QUERY_UNCONFIRMED = 256 /* The cluster may have changes that `types` and the log lack. */
 };
 
 /* The data source of a query, and what the user is allowed to see. */

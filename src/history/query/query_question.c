@@ -461,6 +461,9 @@ static enum err add_coverage(const struct question_run *run, struct doc *answer)
     struct coverage *coverage = run->query->coverage;
 
     TRY(coverage_finish(coverage));
+    if ((run->query->flags & QUERY_UNCONFIRMED) != 0) {
+        coverage_add_unconfirmed(coverage);
+    }
     /* The route authorizes a single object. Reports and incidents check what they read. */
     if (!is_about_one(question) && !query_verb_is_report(question->verb) &&
         question->verb != QUERY_INCIDENTS) {

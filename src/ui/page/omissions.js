@@ -24,7 +24,7 @@ export function inPages(items, size, noun, draw) {
 export function omissionsOf(answer) {
   const missing = (answer.coverage?.missing ?? []).filter(({ reason }) => reason !== "limit");
 
-  return (answer.unknown ? [{ message: answer.unknown }, ...missing.filter(({ reason }) => reason === "permissions")] : missing)
+  return (answer.unknown ? [{ message: answer.unknown }, ...missing.filter(({ reason }) => reason === "permissions" || reason === "unconfirmed")] : missing)
     .map(({ message }) => `${capitalize(inPageTerms(message)).replace(/\.$/, "")}.`);
 }
 
