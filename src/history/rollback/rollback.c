@@ -481,6 +481,11 @@ static enum err delete_new(struct rollback_planner *planner, const struct rollba
     if (subject->kind->builtin == KIND_PERSISTENT_VOLUME_CLAIM && !subject->is_named) {
         return leave(planner, "a claim is deleted only if you name it");
     }
+    /* A controller would create it again, and all its tokens would be invalid. */
+    if (subject->kind->builtin == KIND_SERVICE_ACCOUNT && text_is(subject->key.name, "default") &&
+        !subject->is_named) {
+        return leave(planner, "every namespace has this ServiceAccount");
+    }
     planner->reason = rollback_facts_keep_new(planner, subject);
     if (planner->reason.size == 0 && subject->after != NULL) {
         planner->reason = find_later_use(planner, subject);

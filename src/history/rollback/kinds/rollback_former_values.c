@@ -10,6 +10,53 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 
+void rollback_former_values_set_pod(
+    struct rollback_former_values *search, const struct object *object, const struct doc *pod)
+{
+    static const field_id lists[] = {
+        FIELD(Pod.status.containerStatuses), FIELD(Pod.status.initContainerStatuses)};
+    bool have_started = GET_COUNT(pod, Pod.status.containerStatuses) > 0;
+    int64_t first_s = 0, last_s = 0;
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        FOR_EACH (status, field_get(pod, lists[i])) {
+            const int64_t started_s =
+                lookup_seconds(HAS(status, ContainerStatus.state.running)
+                                   ? GET_TEXT(status, ContainerStatus.state.running.startedAt)
+                                   : GET_TEXT(status, ContainerStatus.state.terminated.startedAt));
+
+            have_started &= started_s > 0;
+            first_s = started_s > 0 && (first_s == 0 || started_s < first_s) ? started_s : first_s;
+            last_s = started_s > last_s ? started_s : last_s;
+        }
+    }
+    search->pod = object;
+    search->started_s = first_s;
+    search->last_started_s = have_started ? last_s : 0;
+}
+
+bool rollback_former_values_started_by(
+    const struct rollback_former_values *search, uint64_t revision, uint64_t time_ms)
+{
+    return search->last_started_s > 0 && (object_revision(search->pod) <= revision ||
+                                             (uint64_t)search->last_started_s < time_ms / 1000);
+}
+
+bool rollback_former_values_began_later(
+    const struct rollback_former_values *search, const struct object *now)
+{
+    const struct rollback_value *value =
+        search->scope != NULL && search->source->history != NULL && search->last_started_s > 0
+            ? rollback_history_edits(search->source->history, now)->values
+            : NULL;
+
+    while (value != NULL && value->next != NULL) {
+        value = value->next;
+    }
+    return value != NULL && object_created_revision(search->pod) < value->until &&
+           rollback_former_values_started_by(search, value->until, value->until_ms);
+}
+
 bool rollback_former_values_differ(const struct doc *a, const struct doc *b, struct bytes key)
 {
     static const field_id maps[] = {FIELD(ConfigMap.data), FIELD(ConfigMap.binaryData)};

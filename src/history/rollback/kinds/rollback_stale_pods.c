@@ -159,6 +159,10 @@ static void record_key_reader(
                                 rollback_former_values_are_held(&search->former, reference, key);
         return;
     }
+    if (step->verb == ROLLBACK_RESTORE &&
+        rollback_former_values_began_later(&search->former, step->now)) {
+        return;
+    }
     search->is_reader = true;
     search->needs_restart |= stays || (step->verb == ROLLBACK_DELETE && reference->is_optional);
     step->causes_restarts |= search->note == NOTE_RESTART;
@@ -188,20 +192,21 @@ static struct bytes key_at(const struct doc *items, struct bytes path)
                : path;
 }
 
-/* Variables and subPath mounts are not updated after the container has started. Other files are,
- * but what an init container has made of them is not. */
+/* A mounted file is updated under a running container, but most programs read it only at their
+ * start. A fork's plan undoes nothing, so there only the files count that are not updated. */
 static void on_reference_found(void *data, const struct pod_reference *reference)
 {
     struct search *search = data;
     const struct bytes path = GET_TEXT(reference->mount, VolumeMount.subPath);
+    const bool holds_files = search->runs_once || !search->source->is_fork;
 
     if (reference->mount == NULL || path.size > 0 ||
         GET_TEXT(reference->mount, VolumeMount.subPathExpr).size > 0) {
         record_key_reader(search, reference,
             reference->mount != NULL ? key_at(reference->items, path) : reference->key);
-    } else if (search->runs_once && tree_count(reference->items) == 0) {
+    } else if (holds_files && tree_count(reference->items) == 0) {
         record_key_reader(search, reference, bytes_of(NULL, 0));
-    } else if (search->runs_once) {
+    } else if (holds_files) {
         FOR_EACH (item, reference->items) {
             record_key_reader(search, reference, GET_TEXT(item, KeyToPath.key));
         }
@@ -481,54 +486,16 @@ static enum err restart(struct search *search, const struct object *object, stru
 
 /* -- Pods -------------------------------------------------------------------------------------- */
 
-static int64_t start_of(const struct doc *status)
-{
-    return lookup_seconds(HAS(status, ContainerStatus.state.running)
-                              ? GET_TEXT(status, ContainerStatus.state.running.startedAt)
-                              : GET_TEXT(status, ContainerStatus.state.terminated.startedAt));
-}
-
-/* 0 if no container has started. */
-static int64_t find_first_start(const struct doc *pod)
-{
-    static const field_id lists[] = {
-        FIELD(Pod.status.containerStatuses), FIELD(Pod.status.initContainerStatuses)};
-    int64_t first_s = 0;
-
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        FOR_EACH (status, field_get(pod, lists[i])) {
-            const int64_t started_s = start_of(status);
-
-            first_s = started_s > 0 && (first_s == 0 || started_s < first_s) ? started_s : first_s;
-        }
-    }
-    return first_s;
-}
-
 /* Whether all containers have been running since the target state, and so never loaded a value
  * that the rollback reverts. */
-static bool predates_target(
-    const struct rollback_source *source, const struct object *object, const struct doc *pod)
+static bool predates_target(const struct search *search, const struct object *pod)
 {
-    static const field_id lists[] = {
-        FIELD(Pod.status.containerStatuses), FIELD(Pod.status.initContainerStatuses)};
-    uint64_t revision = view_stat(source->then)->revision;
+    const struct rollback_source *source = search->source;
 
-    if (source->then_ms == 0 || source->is_fork || object_created_revision(object) > revision ||
-        GET_COUNT(pod, Pod.status.containerStatuses) == 0) {
-        return false;
-    }
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        FOR_EACH (status, field_get(pod, lists[i])) {
-            const int64_t started_s = start_of(status);
-
-            if (started_s <= 0 || (object_revision(object) > revision &&
-                                      (uint64_t)started_s >= source->then_ms / 1000)) {
-                return false;
-            }
-        }
-    }
-    return true;
+    return source->then_ms != 0 && !source->is_fork &&
+           object_created_revision(pod) <= view_stat(source->then)->revision &&
+           rollback_former_values_started_by(
+               &search->former, view_stat(source->then)->revision, source->then_ms);
 }
 
 /* Any other container reads the restored values when it starts. */
@@ -602,6 +569,9 @@ static enum err plan_reader(
     if (obstacle == NULL && has_reverted_template(search, object, step_of(search, top))) {
         visit_references(search, pod, NOTE_RESTART);
         return ERR_OK;
+    }
+    if (search->source->filter != NULL && rollback_filter_names(search->source, &key)) {
+        obstacle = "its workload is excluded";
     }
     if (obstacle == NULL && !can_start(search, GET(&subject->spec, WorkloadSpec.template))) {
         obstacle =
@@ -721,13 +691,11 @@ static enum err scan_pod(struct search *search, const struct object *object)
     TRY(object_key_decode(object_key_encoded(object), &search->pod));
     TRY(object_doc_of(object, builtin_kind(KIND_POD), 0, search->rollback->tree.arena, &pod));
     search->is_reader = search->needs_restart = search->holds_former = false;
-    if (predates_target(search->source, object, &pod) ||
-        rollback_is_finished(builtin_kind(KIND_POD), &pod)) {
+    rollback_former_values_set_pod(&search->former, object, &pod);
+    if (predates_target(search, object) || rollback_is_finished(builtin_kind(KIND_POD), &pod)) {
         return ERR_OK;
     }
     search->has_started = !TEXT_IS(&pod, Pod.status.phase, "Pending");
-    search->former.pod = object;
-    search->former.started_s = find_first_start(&pod);
     visit_references(search, &pod, NOTE_NOTHING);
     search->needs_restart |= search->holds_former;
     return search->is_reader || search->holds_former ? plan_reader(search, object, &pod) : ERR_OK;

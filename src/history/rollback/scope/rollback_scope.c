@@ -371,8 +371,10 @@ static enum err describe(struct rollback *rollback, const struct rollback_source
 enum err rollback_plan_describe(struct rollback *rollback, const struct rollback_source *source,
     const struct rollback_scope *scope)
 {
+    struct rollback_source future = *source;
     enum err err = ERR_OK;
 
+    future.is_fork = true; /* Its target, too, has never existed. */
     *rollback = (struct rollback){0};
     tree_init(&rollback->tree, source->arena);
     for (; err == ERR_OK && scope != NULL; scope = scope->also) {
@@ -380,5 +382,5 @@ enum err rollback_plan_describe(struct rollback *rollback, const struct rollback
     }
     rollback_order(rollback);
     TRY(err);
-    return rollback_find_stale_pods(rollback, source, NULL, &(struct rollback_options){0});
+    return rollback_find_stale_pods(rollback, &future, NULL, &(struct rollback_options){0});
 }

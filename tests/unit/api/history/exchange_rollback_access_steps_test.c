@@ -207,8 +207,9 @@ TEST_WITH(a_restart_needs_update_on_the_workload, setup, access_teardown)
     rollback_rig_create("deployments/web",
         "spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, "
         "spec: {containers: [{name: c, image: i, envFrom: [{configMapRef: {name: a}}]}]}}}");
-    rollback_rig_mark();
+    api_rig_keep_past(&rollback_rig.api, 0);
     rollback_rig_patch("configmaps/a", "{\"data\":{\"k\":\"w\"}}");
+    rollback_rig_settle();
     rollback_rig_ask(ROLLBACK_RIG_SHOP, 409);
     assert_says("deployment/web: it keeps the reverted state: the permission to restart", true);
     (void)grant_everywhere(RULE("update", "deployments"));

@@ -62,8 +62,9 @@ TEST_WITH(pods_using_a_config_map_are_named_only_to_authorized_users, rollback_r
     rollback_rig_create("configmaps/a", "");
     rollback_rig_create("pods/reader",
         "spec: {containers: [{name: c, image: i, envFrom: [{configMapRef: {name: a}}]}]}");
-    rollback_rig_mark();
+    api_rig_keep_past(&rollback_rig.api, 0);
     rollback_rig_patch("configmaps/a", "{\"data\":{\"k\":\"v\"}}");
+    rollback_rig_settle();
     rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"dryRun\":true", 200);
     assert_false(rollback_rig_says("reader"));
     rollback_rig_ask(ROLLBACK_RIG_SHOP, 409);

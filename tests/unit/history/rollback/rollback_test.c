@@ -467,7 +467,7 @@ TEST_WITH(pods_that_read_restored_config_are_listed_or_restarted, setup, teardow
     put("{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: default}, data: {k: b}}");
     assert_string_equal(plot(), "restore configmaps/a");
     readers = &one.rollback.steps[0].readers;
-    assert_int_equal(tree_count(readers), 3);
+    assert_int_equal(tree_count(readers), 4);
     assert_true(text_is(doc_bytes(&readers->elements[2]), "p2"));
     one.options.restarts = true;
     assert_string_equal(plot(), "restore configmaps/a, restart deployments/d");
@@ -520,7 +520,7 @@ TEST_WITH(config_readers_are_listed_when_several_objects_are_restored, setup, te
     }
     one.scope = scopes[0];
     assert_string_equal(plot(), "restore configmaps/a, restore configmaps/b, restore secrets/b");
-    assert_int_equal(tree_count(&one.rollback.steps[0].readers), 3);
+    assert_int_equal(tree_count(&one.rollback.steps[0].readers), 4);
 }
 
 /* -- Reverting one change ---------------------------------------------------------------------- */

@@ -18,3 +18,11 @@ TEST_WITH(a_pod_holds_a_value_that_was_already_set_back, NULL, script_teardown)
     PLAN(BAD SINCE(1971) GOOD "exclude cm/a", "");
     PLAN("after; " BAD SINCE(1971) GOOD, "");
 }
+
+TEST_WITH(a_pod_that_started_before_the_change_keeps_running, NULL, script_teardown)
+{
+    script_given("--restart; cm/a data.k: old; then; name cm/a");
+    PLAN(SINCE(1971) BAD, "restore cm/a");
+    PLAN(BAD SINCE(1971), "restore cm/a, keep pod/p [keeps the reverted values]");
+    PLAN(SINCE(1971) BAD SINCE(2099), "restore cm/a, keep pod/p [keeps the reverted values]");
+}

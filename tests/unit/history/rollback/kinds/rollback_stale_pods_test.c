@@ -118,6 +118,8 @@ TEST_WITH(a_pod_that_no_strategy_replaces_is_unmet, NULL, script_teardown)
     script_given("--restart; as cluster; pod/s-1 " READS RUNS);
     PLAN(CHANGE, "restore cm/a, keep pod/s-1 [nothing replaces it]");
     assert_true(is_unmet());
+    PLAN("deploy/d; controls deploy/d pod/s-1; exclude deploy/d; " CHANGE,
+        "restore cm/a, keep pod/s-1 [excluded]");
     PLAN("deploy/d spec.paused: true; controls deploy/d pod/s-1; " CHANGE,
         "restore cm/a, keep pod/s-1 [paused]");
     PLAN("ds/d spec.updateStrategy.type: OnDelete; controls ds/d pod/s-1; " CHANGE,
@@ -150,13 +152,14 @@ TEST_WITH(an_optional_object_that_comes_or_goes_needs_a_restart, NULL, script_te
 #define INIT(fields) "pod/p spec.initContainers: [{name: i, volumeMounts: [{name: v}]" fields "}]"
 #define ITEMS(key) ", spec.volumes: [{name: v, configMap: {name: a, items: [{key: " key "}]}}]"
 
-TEST_WITH(an_init_container_reads_its_files_only_once, NULL, script_teardown)
+TEST_WITH(every_container_may_read_its_files_only_once, NULL, script_teardown)
 {
     script_given("cm/a data.k: old; then; cm/a data.k: new; name cm/a; "
                  "pod/p spec.volumes: [{name: v, configMap: {name: a}}]");
-    STALE(MOUNTS("name: v"), false);
+    STALE(MOUNTS("name: v"), true);
+    STALE(MOUNTS("name: v") ITEMS("other"), false);
     STALE(INIT(""), true);
-    STALE(INIT(", restartPolicy: Always"), false);
+    STALE(INIT(", restartPolicy: Always"), true);
     STALE(INIT("") ITEMS("k"), true);
     STALE(INIT("") ITEMS("other"), false);
 }
