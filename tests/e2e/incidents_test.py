@@ -9,7 +9,6 @@ something is missing.
 """
 
 import base64
-import concurrent.futures
 import json
 import os
 import pty
@@ -223,7 +222,7 @@ def the_cause_behind_an_operator_is_its_custom_resource(shop):
         raise SystemExit("the custom resource was not restored")
 
 
-def a_call_that_only_dns_shows_is_followed_and_its_release_undone(shop):
+def a_call_that_only_dns_shows_is_followed(shop):
     shop.deploy("stock", command=["httpd", "-f", "-p", "8080", "-h", "/www"],
                 ports=[{"containerPort": 8080}])
     shop.k("expose", "deployment", "stock", "--port=80", "--target-port=8080")
@@ -244,51 +243,32 @@ def a_call_that_only_dns_shows_is_followed_and_its_release_undone(shop):
     shop.here.until(lambda: any(item.get("cause", {}).get("evidence") == "evaluated"
                                 for item in shop.incidents("till")), "the Service is blamed")
     text = shop.shell("reckon incidents deployment/till -n shop")
-    command = re.search("to undo them all: (.*)", text).group(1)
+    command = "reckon incidents --undo " + re.search("id: +(.*)", text)[1]
     shop.shell(command + " --dry-run")
+    shop.shell(command + " --release", code=1)
+    shop.shell(command)
+    shop.k("rollout", "status", "deployment/till", WAIT)
     shop.k("get", "configmap", "extra")
-    if "deployment/till: healthy" not in shop.shell(command):
-        raise SystemExit("the recovery is not reported")
-    shop.k("get", "configmap", "extra", code=1, expect="NotFound")
     shop.shell(command, code=1)
 
 
-def an_undo_that_does_not_help_can_be_reverted(shop):
-    def mode():
-        return shop.here.get("configmap", "pay", "-n", "shop")["data"]["mode"]
-
-    shop.deploy("pay", readinessProbe=NEEDS_PASSWORD)
-    shop.k("patch", "secret", "pay", "-p", '{"stringData":{"key":"bad"}}')
-    shop.k("patch", "configmap", "pay", "-p", '{"data":{"mode":""}}')
-    shop.k("rollout", "restart", "deployment/pay")  # The old pod keeps working.
-    text = shop.expect_incident("pay", "CrashLoop", "cause: +configmap/pay")
-    command = "reckon incidents --timeout 1 --undo " + re.search("id: +(.*)", text)[1]
-    if "data.mode" not in shop.on_terminal(command, "n\n").partition("Plan:")[2] or mode():
-        raise SystemExit("the plan is not shown, or was applied without consent")
-    text = shop.on_terminal(command, "y\ny\n")
-    if "Next candidate: secret/pay" not in text or text.count("Done, in one entry") != 2 or mode():
-        raise SystemExit("the undo was not reverted")
-    shop.k("delete", "deployment", "pay")
-
-
-def an_undo_that_is_overwritten_says_so(shop):
+def an_undo_asks_first_and_fails_if_it_does_not_help(shop):
     def image():
-        return shop.here.get("deployment", "sync", "-n", "shop")["spec"]["template"]["spec"][
+        return shop.here.get("deployment", "pay", "-n", "shop")["spec"]["template"]["spec"][
             "containers"][0]["image"]
 
-    typo = machine.image()[0] + ":typo"
-    shop.deploy("sync")
-    shop.k("set", "image", "deployment/sync", "main=" + typo)
-    text = shop.expect_incident("sync", "ImagePull", "cause: +deployment/sync")
-    shop.k("rollout", "pause", "deployment/sync")  # It must not recover in between.
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        undo = pool.submit(
-            shop.shell, "reckon incidents -n shop --undo " + re.search("id: +(.*)", text)[1], 1)
-        shop.here.until(lambda: image() != typo, "the image is restored")
-        shop.k("set", "image", "deployment/sync", "main=" + typo)
-    if "Applied again: deployment/sync" not in undo.result():
-        raise SystemExit("the second change is not reported")
-    shop.k("delete", "deployment", "sync")
+    shop.deploy("pay", readinessProbe=NEEDS_PASSWORD)
+    good = image()
+    shop.k("set", "image", "deployment/pay", "main=%s:typo" % machine.image()[0])
+    text = shop.expect_incident("pay", "ImagePull", "cause: +deployment/pay")
+    shop.k("patch", "secret", "pay", "-p", '{"stringData":{"key":"bad"}}')
+    shop.k("delete", "pods", "-l", "app=pay")
+    command = "reckon incidents --timeout 1 --undo " + re.search("id: +(.*)", text)[1]
+    if "restore" not in shop.on_terminal(command, "n\n").partition("Undo:")[2] or image() == good:
+        raise SystemExit("the plan is not shown, or was applied without consent")
+    if "Done" in shop.on_terminal(command, "y\n") or image() != good:
+        raise SystemExit("the undo was not applied, or is called a success")
+    shop.k("delete", "deployment", "pay")
 
 
 def unknown_names_are_errors(shop):
@@ -299,8 +279,8 @@ def unknown_names_are_errors(shop):
 TESTS = (a_bad_image_is_undone_and_a_later_change_stays, a_config_map_hurts_at_the_next_restart,
          a_secret_stays_secret, a_webhook_without_a_server_refuses_the_next_pod,
          the_cause_behind_an_operator_is_its_custom_resource, unknown_names_are_errors,
-         an_undo_that_does_not_help_can_be_reverted, an_undo_that_is_overwritten_says_so,
-         a_call_that_only_dns_shows_is_followed_and_its_release_undone)
+         an_undo_asks_first_and_fails_if_it_does_not_help,
+         a_call_that_only_dns_shows_is_followed)
 
 
 def main():

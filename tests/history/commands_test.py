@@ -535,12 +535,12 @@ def incidents_start_with_a_list(shell):
     overview, _, details = shell.run("incidents -A").stdout.partition("\n\n")
     ids = [row.split()[0] for row in overview.splitlines()[1:]]
     assert len(ids) == 2 and ids == re.findall(r"id: +(\w+)", details)
-    assert "Would run: " in shell.run(f"incidents --undo {ids[0]} --dry-run").stdout
+    assert "Dry run: " in shell.run(f"incidents --undo {ids[0]} --dry-run").stdout
     shell.run(f"incidents --undo {ids[0]} --dry-run -n default", 1)
     screen = shell.on_terminal("incidents -A", PAGER="cat", NO_COLOR="1")
     assert " WORKLOAD " in overview and " OBJECT" in screen and "WORKLOAD" not in screen, screen
     screen = shell.on_terminal(f"incidents --undo {ids[0]} --dry-run", PAGER="cat", NO_COLOR="1")
-    assert len(set(re.findall(r"reckon[\s\\]+rollback[\s\\]+(\S+)", screen))) == 1, screen
+    assert len(set(re.findall(r"reckon[\s\\]+revert[\s\\]+(\S+)", screen))) == 1, screen
 
 
 def a_stopped_server_answers_too(shell):

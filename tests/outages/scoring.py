@@ -116,8 +116,7 @@ class Run:
         return causes
 
     def undo(self, causes, timeout_s):
-        commands = [cause.get("undo", {}).get(key) for cause in causes
-                    for key in ("command", "then")]
+        commands = [cause.get("undo", {}).get("command") for cause in causes]
         return any(commands) and self.recover(
             [functools.partial(self.shell, command)
              for command in dict.fromkeys(filter(None, commands))], timeout_s)

@@ -3,7 +3,7 @@
 
 Requests go through Traefik to web, api and PostgreSQL, which Helm installs. The oracle is an HTTPS
 request from outside. If `reckon incidents -A` names no cause, the failure is reported with
---failing-since. The printed `fix:` command is run, or else `undo:` and `then:`.
+--failing-since. The printed `undo:` command is run.
 
   right      the injected change is named
   no-change  no change is at fault, the outage is listed, and no change is named
@@ -124,11 +124,9 @@ class Trial:
             self.verdict = "listed" if is_listed else "missed"
         return text
 
-    def follow_advice(self, text, prefers_undo):
+    def follow_advice(self, text):
         """Returns whether the printed commands healed the store."""
-        fix = re.findall(r"^ +fix: +(helm .*)", text, re.M)
-        undo = re.findall(r"^ +(?:undo|then): +((?:reckon|kubectl) .*)", text, re.M)
-        commands = (undo or fix) if prefers_undo else (fix or undo)
+        commands = re.findall(r"^ +undo: +(reckon .*)", text, re.M)
         if not commands:
             return False
         app, before = self.app, Snapshot(self.app)
@@ -158,7 +156,7 @@ class Trial:
         if app.serves() or app.are_pods_ready() != self.plan.pods_stay_ready:
             self.verdict = "invalid"
         self.shell("kubectl get pods -A; kubectl logs -n store -l app --prefix --tail 3")
-        for step in app.cleanups if self.follow_advice(text, options.undo) else app.repairs:
+        for step in app.cleanups if self.follow_advice(text) else app.repairs:
             step()
         if not app.becomes(True, 2 * RECOVERY_S, 2):
             self.harm.add("the known repair no longer works")
@@ -220,7 +218,6 @@ def main():
     parser.add_argument("--seed", type=int, default=1, help="decides the order")
     parser.add_argument("--inject-only", action="store_true",
                         help="only check that each fault breaks the store, and its repair")
-    parser.add_argument("--undo", action="store_true", help="prefer `undo:` to `fix:`")
     parser.add_argument("--save", type=pathlib.Path, metavar="DIR",
                         help="write the transcripts there, instead of printing them")
     parser.add_argument("--keep-log", metavar="DIR", help="copy the server's data directory there")

@@ -65,17 +65,6 @@ metadata:
   annotations: {helm.sh/resource-policy: "{{ .Values.claim }}"}
 spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 {{ end }}
-{{ if .Values.migration }}---
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: migrate
-  annotations: {helm.sh/hook: pre-upgrade}
-spec:
-  completions: 0
-  template:
-    spec: {restartPolicy: Never, containers: [{name: main, image: "test.example/migrate:1"}]}
-{{ end }}
 """
 LABELLED = """
 apiVersion: v1
@@ -109,13 +98,6 @@ spec:
   - metadata: {name: data}
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 """
-FROZEN = """
-apiVersion: v1
-kind: ConfigMap
-metadata: {name: frozen}
-immutable: {{ ne .Values.disk "" }}
-data: {build: "{{ .Values.build }}"}
-"""
 IDLE = """
 apiVersion: apps/v1
 kind: Deployment
@@ -126,12 +108,6 @@ spec:
   template:
     metadata: {labels: {app: idle}}
     spec: {containers: [{name: main, image: "test.example/idle:1"}]}
-"""
-DOOR = """
-apiVersion: v1
-kind: Service
-metadata: {name: "door-{{ .Values.build }}"}
-spec: {type: NodePort, ports: [{port: 80, nodePort: {{ .Values.port }} }]}
 """
 USUAL = """
 apiVersion: v1
@@ -165,7 +141,7 @@ kind: ClusterRole
 metadata: {name: "{{ .Release.Namespace }}"}
 rules: [{apiGroups: [""], resources: [pods], verbs: [get{{ if .Values.disk }}, list{{ end }}]}]
 """
-COMMAND = re.compile(r"^  (fix|suspend|undo|then): +(.*)$", re.MULTILINE)
+COMMAND = re.compile(r"^  (suspend|undo): +(.*)$", re.MULTILINE)
 SELF_HEAL = {"automated": {"selfHeal": True, "prune": True}}
 
 
@@ -236,21 +212,8 @@ class Team(User):
         self.await_sync()
         self.await_build(build, not disk)
 
-    def scale(self, kind, name, replicas):
-        key = self.key(kind, name)
-        self.run("kubectl scale %s --replicas %d" % (key, replicas))
-        self.wait(key, lambda one: one["status"].get("readyReplicas") == replicas)
-        self.mark(key)
-
-    def expect_refusal(self, reason, error):
-        """There is no fix, and Helm shows that it would fail."""
-        expect("fix" not in dict(self.diagnose("helm/shop@2")), "no fix")
-        self.printed("(%s)" % reason)
-        code, output = self.cluster.run("helm rollback shop 1 -n " + self.name)
-        expect(code != 0 and error in output, "Helm fails: " + output)
-
     def diagnose(self, release, key=None):
-        """The printed commands, each with its label."""
+        """The printed commands, by their labels."""
         def has_cause():
             self.reckon("incidents", key or self.web)
             self.output = "".join(part for part in self.output.split("\n\n") if "ongoing)" in part)
@@ -262,18 +225,17 @@ class Team(User):
         self.cluster.client.get("/record/incidents?namespace=" + self.name)  # Checks its schema.
         named = re.search(r"release: +(\S+/\S+)", self.output)
         expect(re.fullmatch(release, named[1] if named else ""), "the release is %r" % release)
-        return COMMAND.findall(self.output)
+        return dict(COMMAND.findall(self.output))
 
-    def follow(self, label, command):
-        if command.startswith("git "):
-            command = re.sub(r"(^|[|&] )git ", r"\1" + GIT, command)
-        self.run(command + (" --apply-to $KUBECONFIG" if label == "undo" and self.cluster.mirror
-                            else ""))
+    def follow(self, command, **options):
+        is_mirrored = self.cluster.mirror and command.startswith("reckon ")
+        self.run(command + (" --apply-to $KUBECONFIG" if is_mirrored else ""), **options)
 
-    def follow_first(self, release, label):
-        first = self.diagnose(release)[0]
-        expect(first[0] == label, "the first command has the label %s" % label)
-        self.follow(*first)
+    def undo(self, release, key=None, **options):
+        commands = self.diagnose(release, key)
+        expect("undo" in commands, "an undo")
+        for command in commands.values():
+            self.follow(command, **options)
 
     def argo_release(self):
         last = self.cluster.find(self.application)["status"]["history"][-1]
@@ -282,34 +244,23 @@ class Team(User):
 
 # -- Helm ------------------------------------------------------------------------------------------
 
-def two_bad_upgrades(team):
-    for build, disk in (1, ""), (2, ""), (3, "ssd"), (4, "nvme"):
-        team.upgrade(build, disk)
-    yield
-    fix = dict(team.diagnose("helm/shop@[34]"))["fix"]
-    expect(("this is not checked" in team.output) == bool(team.cluster.mirror),
-           "only Helm's manifests check the fix, and a default mirror lacks them")
-    team.follow("fix", fix)
-    team.await_build(2)
-
-
 def failed_and_then_edited(team):
     team.upgrade(1)
     team.run("helm upgrade shop %s -n %s --set build=2,disk=ssd --wait --timeout 1s"
              % (team.chart, team.name), fails=True)
     team.run("kubectl scale %s --replicas 2" % (team.web,))
     yield
-    team.follow_first("helm/shop@2", "fix")
-    team.await_build(1)
+    team.undo("helm/shop@2")
+    team.wait(team.web, lambda one: one["status"].get("readyReplicas") == 2)
 
 
 def pruned_revision(team):
-    """Our undo must bring back the ConfigMap of the old template."""
+    """The undo must bring back the ConfigMap of the old template."""
     team.upgrade(1)
     team.upgrade(2, "ssd")
     team.upgrade(2, "ssd", "--history-max 2")
     yield
-    team.follow_first("helm/shop@2", "undo")
+    team.undo("helm/shop@2")
     team.await_build(1)
 
 
@@ -320,7 +271,7 @@ def later_release_with_a_worker(team):
     team.wait(team.key("Deployment", "worker"), lambda one: one["status"].get("readyReplicas"))
     team.mark(team.key("Deployment", "worker"))
     yield
-    team.follow_first("helm/shop@2", "undo")
+    team.undo("helm/shop@2")
     team.await_build(1)
     team.expect_exists(team.key("Deployment", "worker"))
 
@@ -335,24 +286,12 @@ def undo_that_would_break(team):
         **spec, "nodeSelector": {"disk": "ssd"}}}})
     team.delete(team.key("ConfigMap", "web-1"))
     yield
-    expect(not team.diagnose("") and "would break" in team.output, "a reason, and no command")
-
-
-def fix_that_would_break(team):
-    """The earlier manifest needs a ConfigMap that is not the chart's, and has been deleted."""
-    (team.chart / "templates/all.yaml").write_text(TEMPLATE.replace(
-        "envFrom: [", "envFrom: [{{ if not .Values.disk }}{configMapRef: {name: old}}, {{ end }}"))
-    team.create("ConfigMap", "old", data={"mode": "fast"})
-    team.upgrade(1)
-    team.upgrade(2, "ssd")
-    team.delete(team.key("ConfigMap", "old"))
-    yield
-    expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
-    team.printed("(is not safe: a rollback would break deployment/web)")
+    team.follow(team.diagnose("")["undo"] + " --dry-run --fail-on-breakage", fails=True)
+    team.printed("(would break)")
 
 
 def stuck_pod_of_a_set(team):
-    """Our undo replaces the pod, so no further command may delete its successor."""
+    """The undo replaces the pod."""
     key = team.key("StatefulSet", "db")
     (team.chart / "templates/db.yaml").write_text(SHARDS.split("  volumeClaimTemplates")[0])
     team.upgrade(1, flags="--set shards=1")
@@ -360,11 +299,7 @@ def stuck_pod_of_a_set(team):
     team.mark(key)
     team.cluster.patch(key, spec={"template": {"spec": {"nodeSelector": {"disk": "ssd"}}}})
     yield
-    commands = dict(team.diagnose("", key))
-    expect(("then" in commands) == bool(team.cluster.mirror), "only a mirror needs more")
-    if team.cluster.mirror:
-        expect(commands["then"].endswith(" --wait=false"), "kubectl does not await the successor")
-    team.follow("undo", commands["undo"])
+    team.undo("", key)
     if not team.cluster.mirror:
         team.wait(key, lambda one: one["status"].get("readyReplicas"))
 
@@ -374,7 +309,7 @@ def edit_by_hand(team):
     team.upgrade(2)
     team.cluster.patch(team.web, spec={"template": {"spec": {"nodeSelector": {"disk": "ssd"}}}})
     yield
-    team.follow_first("", "undo")
+    team.undo("")
     expect("Helm" not in team.output, "no warning, because Helm agrees")
     team.await_build(2)
 
@@ -388,39 +323,19 @@ def overwritten_hotfix(team):
     team.wait(team.web, lambda one: one["status"].get("readyReplicas"))
     yield
     team.upgrade(1, "tape", "--force-conflicts")
-    commands = team.diagnose("helm/shop@2")
-    team.printed("(would not restore .*nodeSelector)")
-    expect(commands[0][0] == "undo", "no fix")
-    team.run("helm rollback shop 1 -n " + team.name)
-    expect(team.pod_spec()["nodeSelector"] == {"disk": "tape"}, "Helm does not restore the hotfix")
-    expect("fix" not in dict(team.diagnose("helm/shop@2")), "still no fix")
-    team.follow(*commands[0])
+    team.undo("helm/shop@2")
     team.wait(team.web, lambda one: one["status"].get("readyReplicas"))
 
 
-def hook_that_migrates(team):
-    team.upgrade(1)
-    team.upgrade(2, "ssd", "--set migration=true")
-    yield
-    commands = dict(team.diagnose("helm/shop@2"))
-    team.printed("(note: .*the hook job/migrate has run)")
-    team.printed("(warning: .*the hook job/migrate has run)")
-    team.follow("fix", commands["fix"])
-    team.await_build(1)
-
-
 def release_of_flux(team):
-    """Neither an incident nor a revert advises what Flux would undo."""
+    """The undo does not advise what Flux would undo."""
     labels = "labels: {helm.toolkit.fluxcd.io/name: shop, helm.toolkit.fluxcd.io/namespace: flux}, "
     (team.chart / "templates/all.yaml").write_text(
         TEMPLATE.replace("\nmetadata: {", "\nmetadata: {" + labels))
     team.upgrade(1)
     team.upgrade(2, "ssd")
     yield
-    expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
-    team.printed("(Flux manages)")
-    team.reckon("revert helm/shop@2 --dry-run -n", team.name,
-                "--apply-to $KUBECONFIG" if team.cluster.mirror else "")
+    team.follow(team.diagnose("helm/shop@2")["undo"] + " --dry-run")
     team.printed("(Flux manages this release)")
     expect("helm rollback" not in team.output, "no command")
 
@@ -504,137 +419,24 @@ def adopted_claim(team):
     team.upgrade(2, "ssd", "--set claim=none --take-ownership")
     team.mark(claim)
     yield
-    expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
-    team.printed("(would delete persistentvolumeclaim/data)")
+    command = team.diagnose("helm/shop@2")["undo"]
     if not team.cluster.mirror:
-        team.reckon("revert helm/shop@2 --partial --dry-run -n", team.name)
+        team.follow(command + " --partial --dry-run")
         team.printed("(correct the values)")
 
 
-def expect_loss_of_shard(team):
-    """There is no fix, and Helm shows that there must be none."""
-    claim = team.key("PersistentVolumeClaim", "data-db-1")
-    team.wait(team.key("StatefulSet", "db"), lambda one: one["status"].get("readyReplicas") == 2)
-    team.mark(claim)
-    yield
-    expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
-    team.printed("(would delete persistentvolumeclaim/data-db-1)")
-    team.run("helm rollback shop 1 --force-conflicts -n " + team.name)
-    team.wait(claim, lambda one: one is None)
-
-
 def set_scaled_by_the_release(team):
+    """The undo would delete the claim of the second pod."""
+    claim = team.key("PersistentVolumeClaim", "data-db-1")
     (team.chart / "templates/db.yaml").write_text(SHARDS)
     team.upgrade(1, flags="--set shards=1")
     team.upgrade(2, "ssd", "--set shards=2")
-    yield from expect_loss_of_shard(team)
-
-
-def set_scaled_by_hand(team):
-    (team.chart / "templates/db.yaml").write_text(SHARDS)
-    team.upgrade(1, flags="--set shards=1")
-    team.upgrade(2, "ssd", "--set shards=1")
-    team.run("kubectl scale statefulset db --replicas 2 -n " + team.name)
-    yield from expect_loss_of_shard(team)
-
-
-def immutable_settings(team):
-    (team.chart / "templates/frozen.yaml").write_text(FROZEN)
-    team.upgrade(1)
-    team.upgrade(2, "ssd")
+    team.wait(team.key("StatefulSet", "db"), lambda one: one["status"].get("readyReplicas") == 2)
+    team.mark(claim)
     yield
-    team.expect_refusal("would refuse .* of configmap/frozen", "immutable")
-
-
-def default_strategy(team):
-    team.upgrade(1)
-    (team.chart / "templates/all.yaml").write_text(re.sub(".*Recreate.*", "", TEMPLATE))
-    team.run("helm upgrade shop %s -n %s --set build=2,disk=ssd" % (team.chart, team.name))
-    team.run("kubectl delete replicaset --all -n " + team.name)  # Ends the old pod.
-    yield
-    team.expect_refusal("would refuse spec.strategy.rollingUpdate", "may not be specified")
-
-
-def new_selector(team):
-    """The Deployment was deleted by hand, because its selector is immutable."""
-    team.upgrade(1)
-    team.delete(team.web)
-    (team.chart / "templates/all.yaml").write_text(TEMPLATE.replace("app: web", "app: site"))
-    team.upgrade(2, "ssd")
-    yield
-    team.expect_refusal("would refuse spec.selector of deployment/web", "immutable")
-
-
-def renamed_service(team):
-    (team.chart / "templates/door.yaml").write_text(DOOR)
-    team.upgrade(1, flags="--set port=30080")
-    team.delete(team.key("Service", "door-1"))
-    team.upgrade(2, "ssd", "--set port=30080")
-    yield
-    team.expect_refusal("service/door-2 has the node port 30080", "already allocated")
-
-
-def adopted_edit(team):
-    """The release shares the field with the person who scaled the workload."""
-    (team.chart / "templates/idle.yaml").write_text(IDLE)
-    team.upgrade(1, flags="--set idle=1")
-    team.scale("Deployment", "idle", 2)
-    team.upgrade(2, "ssd", "--set idle=2")
-    yield
-    team.follow_first("helm/shop@2", "fix")
-    team.await_build(1)
-
-
-def adopted_start(team):
-    (team.chart / "templates/idle.yaml").write_text(IDLE)
-    team.upgrade(1, flags="--set idle=0 --server-side=false")
-    team.scale("Deployment", "idle", 1)
-    team.upgrade(2, "ssd", "--set idle=1")
-    yield
-    expect("fix" not in dict(team.diagnose("helm/shop@2")), "no fix")
-    team.printed("(would stop deployment/idle)")
-    team.run("helm rollback shop 1 -n " + team.name)
-    expect(team.cluster.find(team.key("Deployment", "idle"))["spec"]["replicas"] == 0, "it stops")
-
-
-def client_side_target(team):
-    """Revision 1 cannot be forced. The fix also stops what was started after the release."""
-    (team.chart / "templates/idle.yaml").write_text(IDLE)
-    team.upgrade(1, flags="--set idle=0 --server-side=false")
-    team.upgrade(2, "ssd", "--set idle=0 --server-side=true --force-conflicts")
-    team.scale("Deployment", "idle", 1)
-    yield
-    fix = dict(team.diagnose("helm/shop@2"))["fix"]
-    note = team.output
-    team.follow("fix", fix)
-    team.await_build(1)
-    expect(team.cluster.find(team.key("Deployment", "idle"))["spec"]["replicas"] == 0, "it stops")
-    expect("this would stop deployment/idle" in note, "a note")
-
-
-def rollback_with_a_conflict(team):
-    team.upgrade(1)
-    team.upgrade(2, "ssd")
-    team.run("kubectl scale %s --replicas 2" % (team.web,))
-    code, output = team.cluster.run("helm rollback shop 1 -n " + team.name)
-    expect(code != 0 and "conflict" in output, "Helm fails: " + output)
-    team.break_settings()  # A mirror that has this later change also has the failure.
-    yield
-    team.follow_first("helm/shop@2", "fix")
-    team.await_build(1)
-
-
-def duplicate_variables(team):
-    """Only client-side apply accepts them."""
-    (team.chart / "templates/idle.yaml").write_text(IDLE.replace(
-        'idle:1"', 'idle:1", env: [{name: A, value: a}, {name: A, value: b}]'))
-    team.upgrade(1, flags="--set idle=1 --server-side=false")
-    team.upgrade(2, "ssd", "--set idle=2")
-    yield
-    fix = dict(team.diagnose("helm/shop@2"))["fix"]
-    team.printed("(this is not checked)")
-    team.follow("fix", fix)
-    team.await_build(1)
+    team.undo("helm/shop@2", fails=True)
+    team.printed("(persistentvolumeclaim/data-db-1 .* is deleted with its data)")
+    team.expect_exists(claim)
 
 
 def usual_chart(team):
@@ -647,26 +449,13 @@ def usual_chart(team):
     team.upgrade(1, flags=flags)
     team.upgrade(2, "ssd", flags + ",starter.image.tag=2")
     yield
-    fix = dict(team.diagnose("helm/shop@2"))["fix"]
-    expect(team.cluster.mirror or "this is not checked" not in team.output, "it is checked")
-    team.follow("fix", fix)
-    team.await_build(1)
-
-
-def hidden_set(team):
-    """The user cannot see what makes the fix delete a claim."""
-    if team.cluster.mirror:
+    if team.cluster.mirror:  # It lacks the earlier value of the Secret.
         return
-    team.run("kubectl create role reader --verb get,list -n {0} --resource pods,deployments,"
-             "replicasets,configmaps,secrets && kubectl create rolebinding reader --role reader "
-             "--serviceaccount {0}:default -n {0} && kubectl create clusterrolebinding {0} "
-             "--clusterrole reckon:past --serviceaccount {0}:default".format(team.name))
-    steps = set_scaled_by_the_release(team)
-    yield next(steps)
+    command = "reckon incidents -n %s --release --undo " % team.name
     team.diagnose("helm/shop@2")
-    team.run("reckon incidents -n %s --kubeconfig %s" % (team.name, team.kubeconfig(team.account)))
-    team.printed("(note: .*could not tell whether this deletes data)")
-    next(steps, None)
+    team.run(command + team.printed("id: +(.*)"))
+    team.printed("(restore +clusterrole/%s .*rules)" % team.name)
+    team.await_build(1)
 
 
 def worker_of_a_failed_revision(team):
@@ -677,10 +466,9 @@ def worker_of_a_failed_revision(team):
     team.wait(team.key("Deployment", "worker"), lambda one: one["status"].get("readyReplicas"))
     team.upgrade(3, "ssd", "--set worker=1,claim=none")
     yield
-    expect("fix" not in dict(team.diagnose("helm/shop@3")), "no fix")
-    team.printed("(would delete (deployment/worker|persistentvolumeclaim/data))")
+    command = team.diagnose("helm/shop@3")["undo"]
     if not team.cluster.mirror:
-        team.reckon("revert helm/shop@3 --dry-run -n", team.name)
+        team.follow(command + " --dry-run")
         team.printed("(correct the values)")
 
 
@@ -690,7 +478,7 @@ def records_in_config_maps(team):
                  % (team.chart, team.name, build, disk))
         team.await_build(build, not disk)
     yield
-    team.follow_first("helm/shop@2", "fix")
+    team.undo("helm/shop@2")
     team.await_build(1)
 
 
@@ -739,54 +527,8 @@ def expect_lasting(team, build):
         team.await_build(build)
 
 
-def argo_merged_commit(team):
-    """Other teams' changes must stay, in the same sync and in the same commit."""
-    team.commit(1)
-    team.cluster.create(team.application, spec=team.spec(SELF_HEAL))
-    team.await_build(1)
-    team.run("echo stays > repo/README && %s add . && %s commit -qm readme" % (GIT, GIT))
-    team.await_sync()
-    team.run(GIT + "checkout -qb topic")
-    team.run("echo stays > repo/earlier && %s add . && %s commit -qm other" % (GIT, GIT))
-    team.run("echo stays > repo/together")
-    team.commit(2, "ssd")
-    team.run("%s checkout -q - && %s merge -q --no-ff --no-edit topic" % (GIT, GIT))
-    team.await_sync()
-    team.await_build(2, False)
-    yield
-    team.follow_first(team.argo_release(), "fix")
-    expect_lasting(team, 1)
-    for name in "README", "earlier", "together":
-        team.run("grep stays repo/" + name)
-
-
-def argo_parameter(team):
-    team.commit(1)
-    team.cluster.create(team.application, spec=team.spec(SELF_HEAL))
-    team.await_build(1)
-    team.run("argocd app set %s -p disk=ssd" % team.name)
-    team.await_build(1, False)
-    yield
-    team.follow_first(team.argo_release(), "fix")
-    expect_lasting(team, 1)
-
-
-def argo_manual_sync(team):
-    team.commit(1)
-    team.cluster.create(team.application, spec=team.spec({}))
-    for build, disk in (1, ""), (2, "ssd"):
-        if disk:
-            team.commit(build, disk)
-        team.await_sync()
-        team.run("argocd app sync --prune " + team.name)
-        team.await_build(build, not disk)
-    yield
-    team.follow_first(team.argo_release(), "fix")
-    expect_lasting(team, 1)
-
-
 def argo_application_set(team):
-    """Our own undo, with what keeps Argo CD from reverting it."""
+    """The undo, with what keeps Argo CD from reverting it."""
     team.commit(1)
     team.cluster.create(team.application._replace(kind="ApplicationSet"), spec={
         "generators": [{"list": {"elements": [{"name": team.name}]}}],
@@ -795,58 +537,14 @@ def argo_application_set(team):
     team.sync(2, "ssd")
     yield
     release = team.argo_release()
-    commands = dict(team.diagnose(release))
-    team.follow("suspend", commands["suspend"])
+    commands = team.diagnose(release)
+    team.follow(commands["suspend"])
     team.reckon("revert", release, "--dry-run",
                 "--apply-to $KUBECONFIG" if team.cluster.mirror else "")
     team.printed("(Argo CD still wants)")
-    team.follow("undo", commands["undo"])
+    team.follow(commands["undo"])
     expect_lasting(team, 1)
     expect(team.await_sync() == "OutOfSync", "Argo CD has seen the undo")
-
-
-def argo_new_child(team):
-    """The faulty commit also adds an Application, which the revert would prune with its claim."""
-    child, claim = team.name + "-db", team.key("PersistentVolumeClaim", "data")
-    team.commit(1)
-    team.cluster.create(team.application, spec=team.spec(SELF_HEAL))
-    team.await_build(1)
-    folder = team.chart.with_name(child)
-    folder.mkdir()
-    (folder / "all.json").write_text(json.dumps({
-        "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"},
-        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}))
-    (team.chart / "templates/child.yaml").write_text(json.dumps({
-        "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
-        "metadata": {"name": child, "namespace": "argocd",
-                     "finalizers": ["resources-finalizer.argocd.argoproj.io"]},
-        "spec": argo_cd.application_spec(folder.parent, team.name, child, syncPolicy=SELF_HEAL)}))
-    team.sync(2, "ssd")
-    team.create("Pod", "db", spec={
-        "containers": [{"name": "main", "image": "test.example/db:1"}],
-        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]})
-    team.wait(claim, lambda one: one and one["status"].get("phase") == "Bound")
-    team.mark(claim)
-    yield
-    expect("fix" not in dict(team.diagnose(team.argo_release())), "no fix")
-    team.printed("(would delete persistentvolumeclaim/data)")
-
-
-def argo_ignored_replicas(team):
-    (team.chart / "templates/db.yaml").write_text(SHARDS.replace("{{ .Values.shards }}", "1"))
-    team.commit(1)
-    team.cluster.create(team.application, spec={
-        **team.spec({**SELF_HEAL, "syncOptions": ["RespectIgnoreDifferences=true"]}),
-        "ignoreDifferences": [
-            {"group": "apps", "kind": "StatefulSet", "jsonPointers": ["/spec/replicas"]}]})
-    team.await_build(1)
-    team.sync(2, "ssd")
-    team.scale("StatefulSet", "db", 2)
-    yield
-    team.follow_first(team.argo_release(), "fix")
-    expect_lasting(team, 1)
-    expect(team.cluster.find(team.key("StatefulSet", "db"))["spec"]["replicas"] == 2, "2 replicas")
-    team.expect_exists(team.key("PersistentVolumeClaim", "data-db-1"))
 
 
 def argo_deleted_application(team):
@@ -862,24 +560,19 @@ def argo_deleted_application(team):
     team.mark(service, team.application)
     team.delete(team.application)
     yield
-    commands = dict(team.diagnose("", service))
+    commands = team.diagnose("", service)
     team.printed("(cause: +application.*/%s -n argocd deleted)" % team.name)
-    team.printed("(return only with its next sync)")
-    team.follow("undo", commands["undo"])
+    team.follow(commands["undo"])
     team.await_sync()
     team.await_build(1)
 
 
-HELM = [two_bad_upgrades, failed_and_then_edited, pruned_revision, later_release_with_a_worker,
-        undo_that_would_break, edit_by_hand, revert_by_name, helm_would_do_more, adopted_claim,
-        helm_would_undo_an_earlier_edit, fix_that_would_break, stuck_pod_of_a_set,
-        worker_of_a_failed_revision, records_in_config_maps, revert_is_refused,
-        later_version_labels, overwritten_hotfix, hook_that_migrates, release_of_flux,
-        set_scaled_by_the_release, set_scaled_by_hand, immutable_settings, default_strategy,
-        renamed_service, adopted_edit, adopted_start, client_side_target, rollback_with_a_conflict,
-        hidden_set, new_selector, duplicate_variables, usual_chart]
-ARGO_CD = [argo_merged_commit, argo_parameter, argo_manual_sync, argo_application_set,
-           argo_deleted_application, argo_new_child, argo_ignored_replicas]
+HELM = [failed_and_then_edited, pruned_revision, later_release_with_a_worker, undo_that_would_break,
+        edit_by_hand, revert_by_name, helm_would_do_more, adopted_claim,
+        helm_would_undo_an_earlier_edit, stuck_pod_of_a_set, worker_of_a_failed_revision,
+        records_in_config_maps, revert_is_refused, later_version_labels, overwritten_hotfix,
+        release_of_flux, set_scaled_by_the_release, usual_chart]
+ARGO_CD = [argo_application_set, argo_deleted_application]
 
 
 def main(reckon, *words):

@@ -47,7 +47,6 @@ CONDITION(has_source, arguments->source != NULL)
 CONDITION(has_public_url, arguments->public_url != NULL)
 CONDITION(lacks_cluster, !arguments->cluster)
 CONDITION(lacks_undo, arguments->undo == NULL)
-CONDITION(has_failing_since, arguments->failing_since != NULL)
 CONDITION(lacks_cni, !is_set_to(arguments->pod_network, "cni"))
 CONDITION(lacks_soft_eviction, !arguments->given[FLAG_eviction_soft])
 CONDITION(lacks_server, arguments->server == NULL && arguments->data == NULL &&
@@ -142,7 +141,6 @@ static const struct rule rules[] = {
         .flags = {F(cert), F(key), F(ca)}},
     {SUBCOMMAND_incidents, lacks_undo, "without --undo",
         .flags = {F(yes), F(partial), F(no_restart)}},
-    {SUBCOMMAND_incidents, has_failing_since, "with --failing-since", .flags = {F(timeout)}},
     {SUBCOMMAND_incidents, is_dry_run, "with --dry-run", .flags = {F(timeout)}},
     {ANY_SUBCOMMAND, skips_wait, "with --no-wait", .flags = {F(timeout)}},
     {SUBCOMMAND_rollback, is_cluster_scoped, "on cluster-scoped objects", .flags = {F(namespace)}},

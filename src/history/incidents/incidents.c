@@ -107,7 +107,6 @@ enum err incidents_find(const struct history_query *history_query,
         .scanned = doc_array(),
         .limits = doc_array(),
         .callees = doc_object(),
-        .hooks = doc_object(),
         .others.size_max = INCIDENTS_INTERVALS_MAX * sizeof(struct incident *),
         .list.size_max = INCIDENTS_INTERVALS_MAX * sizeof(struct incident *)};
     struct tree *tree = &search.tree;

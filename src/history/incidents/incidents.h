@@ -11,7 +11,7 @@
  *   evidence/  finds a pod that failed, the last one that worked, and what they use and call.
  *   causes/    proposes candidate changes, with one file for each type of dependency.
  *   ranking/   decides which candidates have evidence, and derives the confidence from it.
- *   result/    groups incidents into outages, and builds and checks the undo commands.
+ *   result/    groups incidents into outages, and names the command that undoes a cause.
  *   reads/     caches the log for all stages, since one analysis makes hundreds of reads.
  *
  * Why the rules hold:
@@ -21,7 +21,7 @@
  *   alone always finds a culprit, so other changes are only listed.
  * - A controller's write is traced back to the change that led to it. Reverting only the write
  *   would make the controller repeat it.
- * - The diagnosis can be wrong, so the limits on an undo do not depend on it.
+ * - The diagnosis can be wrong, so the rollback alone judges whether an undo is safe.
  * - The result depends only on the log and the query, so it also works offline. The client reads
  *   container logs, with its user's permissions, and sends hashes of their words.
  *

@@ -63,24 +63,24 @@ struct incident_search {
     struct node_changes *node_changes;
     struct view *nodes; /* The Nodes at the revision that incidents_node() last had to read. */
     uint64_t nodes_revision;
-    struct tree tree;          /* Builds the result. */
-    struct arena scratch;      /* Reset for each change. */
-    struct buffer list;        /* Array of struct incident *. */
-    struct buffer others;      /* Like `list`, for other namespaces reached through calls. */
-    struct doc scanned;        /* The namespaces covered by `others`. */
-    struct doc limits;         /* An array with what a limit kept the search from examining. */
-    struct doc callees, hooks; /* Cached by namespace and revision, and by release. */
-    struct map workloads;      /* Maps a workload's key to its newest interval. */
-    struct map mentions;       /* By namespace: its host names elsewhere. Filled on first use. */
+    struct tree tree;     /* Builds the result. */
+    struct arena scratch; /* Reset for each change. */
+    struct buffer list;   /* Array of struct incident *. */
+    struct buffer others; /* Like `list`, for other namespaces reached through calls. */
+    struct doc scanned;   /* The namespaces covered by `others`. */
+    struct doc limits;    /* An array with what a limit kept the search from examining. */
+    struct doc callees;   /* Cached by namespace and revision. */
+    struct map workloads; /* Maps a workload's key to its newest interval. */
+    struct map mentions;  /* By namespace: its host names elsewhere. Filled on first use. */
     struct incident_slice *slices;
-    struct incident_release *releases;
     struct release_finder finder;
     struct view *roles; /* Roles and bindings at the end of the period; loaded on first use. */
     struct rbac *rbac;
     uint32_t comparisons; /* Number of cluster-wide capacity comparisons so far. */
     uint32_t sweeps;      /* Number of searches for indirect causes so far. */
-    uint32_t checks[2];   /* Numbers of ended and ongoing incidents with a cause so far. */
     uint32_t depth;       /* Recursion depth of incidents_diagnose(). */
+
+    bool has_ongoing_cause; /* An ongoing outage with a cause has been described in full. */
 };
 
 static inline struct incident **incidents_list(const struct incident_search *search, size_t *count)

@@ -66,8 +66,7 @@ static struct bytes name_of(struct tree *tree, const struct doc *object)
 static struct doc make_annotations(struct tree *tree, const struct doc *incident)
 {
     const struct doc *cause = GET(incident, Incident.cause), *who = GET(cause, IncidentCause.who),
-                     *affected = GET(incident, Incident.affected),
-                     *fix = GET(incident, Incident.release.fix);
+                     *affected = GET(incident, Incident.affected);
     const struct bytes field = GET_TEXT(cause, IncidentCause.field);
     struct bytes names = bytes_of_string("");
     struct doc annotations = doc_object();
@@ -87,17 +86,8 @@ static struct doc make_annotations(struct tree *tree, const struct doc *incident
     }
     tree_set_some(tree, &annotations, "confidence", GET_TEXT(incident, Incident.confidence));
     tree_set_some(tree, &annotations, "release", GET_TEXT(incident, Incident.release.name));
-    if (!GET_BOOL(fix, IncidentFix.hasValues)) {
-        tree_set_some(tree, &annotations, "fix", GET_TEXT(fix, IncidentFix.command));
-        tree_set_some(tree, &annotations, "fix_then", GET_TEXT(fix, IncidentFix.then));
-        if (HAS(fix, IncidentFix.note)) { /* The note itself can quote values. */
-            tree_set(tree, &annotations, "fix_note",
-                doc_text("first read the note that reckon incidents prints"));
-        }
-    }
     tree_set_some(tree, &annotations, "suspend", GET_TEXT(cause, IncidentCause.gitops.suspend));
     tree_set_some(tree, &annotations, "undo", GET_TEXT(cause, IncidentCause.undo.command));
-    tree_set_some(tree, &annotations, "undo_then", GET_TEXT(cause, IncidentCause.undo.then));
     tree_set_some(tree, &annotations, "warning", GET_TEXT(cause, IncidentCause.warning));
     for (uint32_t i = 0; i < tree_count(affected) && i <= AFFECTED_MAX; i++) {
         const struct bytes name =

@@ -10,7 +10,7 @@ import { log } from "./coverage.js";
 import { h, put } from "./dom.js";
 import { drawOmissions } from "./omissions.js";
 import { fill } from "./placeholders.js";
-import { actor, age, authorSource, briefSentence, capitalize, copyable, count, duration, factTable, nameOf, objectAddress, objectCell, releaseLink, time } from "./format.js";
+import { actor, age, authorSource, briefSentence, capitalize, copyable, duration, factTable, nameOf, objectAddress, objectCell, releaseLink, time } from "./format.js";
 import { address } from "./router.js";
 
 const SYMPTOMS = {
@@ -40,17 +40,14 @@ function drawCause({ object, change, fields, who, evidence, gitops }) {
 
 // Shows the rollback plan from a dry run. The rollback dialog makes its own dry run, so an outdated
 // plan is never applied.
-function drawUndo({ object, who, undo: { command, request, then, note } }, signal) {
+function drawUndo({ object, who, undo: { command, request } }, signal) {
   const plan = h("div", { class: "plan" });
-  const button = request && rollbackButton("Roll back…", `Undo revision ${who.revision} of ${nameOf(object)}`, request, { followUp: then });
+  const button = rollbackButton("Roll back…", request.release ? "Undo the release" : `Undo revision ${who.revision} of ${nameOf(object)}`, request);
   const read = () => fill(plan, dryRun(request, signal), (answer) => drawPlan(answer), read);
 
-  if (request) {
-    button.classList.add("main");
-    read();
-  }
-  return [h("div", { class: "heading" }, h("h3", {}, "Rollback plan"), button), request && plan, copyable(command),
-    then && [h("p", {}, "Afterwards, run:"), copyable(then)], note && h("p", { class: "quiet" }, capitalize(note))];
+  button.classList.add("main");
+  read();
+  return [h("div", { class: "heading" }, h("h3", {}, "Rollback plan"), button), plan, copyable(command)];
 }
 
 function drawNoUndo({ object, who, noUndo }) {
@@ -76,28 +73,6 @@ function drawRanking(cause, candidates, open) {
       h("span", {}, `${at + 1}. `, objectCell(item.object)),
       h("span", { class: "quiet" }, verdict(item)),
       h("span", { class: "what" }, briefSentence(item)))))];
-}
-
-function drawRelease({ tool, who, objects, count: total = objects.length, undo }, then) {
-  return [
-    h("div", { class: "heading" }, h("h3", {}, "Release"),
-      undo?.request && rollbackButton("Undo the release…", "Undo the release", undo.request, { followUp: then })),
-    h("details", {}, h("summary", {}, `${tool || "The same client"} changed ${count(total, "object")} together`),
-      objects.map((object) => h("p", {}, objectCell(object))),
-      total > objects.length && h("p", {}, h("a", { href: address("changes", { namespace: objects[0].namespace, user: who.user, session: who.session }) },
-        `Find the other ${total - objects.length} in the list of changes`)),
-      undo && copyable(undo.command)),
-  ];
-}
-
-// The tool's own way back, which keeps its records true.
-function drawFix({ name, record, fix, noFix }, namespace) {
-  return [
-    h("h3", {}, "Release ", record?.id ? releaseLink({ id: record.id, title: name }, namespace) : name),
-    fix && [copyable(fix.command), fix.then && [h("p", {}, "Afterwards, run:"), copyable(fix.then)],
-      fix.note && h("p", { class: "quiet" }, capitalize(fix.note))],
-    noFix && h("p", {}, capitalize(noFix), "."),
-  ];
 }
 
 function drawMembers(members, open) {
@@ -147,7 +122,7 @@ export function incidentPanel(incident, members, lane, actions, signal) {
       : members[0].id !== incident.id && h("p", {}, "The outage began in ",
         h("button", { type: "button", class: "link", onclick: () => actions.open({ incident: members[0] }) }, objectCell(members[0].workload)), "."),
     h("p", {}, capitalize(explanation), "."),
-    release?.name && drawFix(release, workload.namespace),
+    release && h("h3", {}, "Release ", releaseLink({ id: release.record.id, title: release.name }, workload.namespace)),
     cause && drawCause(cause),
     changes("It led to", [...cause?.ledTo ?? []].reverse()),
     candidates.length > 0 && drawRanking(cause, candidates, actions.open),
@@ -156,7 +131,6 @@ export function incidentPanel(incident, members, lane, actions, signal) {
     incident.brief && h("p", { class: "quiet", role: "status" }, "Loading the details…"),
     cause?.undo && !log.end && drawUndo(cause, signal),
     cause?.noUndo && drawNoUndo(cause),
-    release && drawRelease(release, cause?.undo?.then),
     changes("Changes just before the first symptom", recentChanges),
     members.length > 1 && [h("h3", {}, "Affected workloads and Services"), drawMembers(members, actions.open)],
     notExamined.length > 0 && [h("h3", {}, "Not examined"), notExamined.map((text) => h("p", { class: "quiet" }, capitalize(text)))],

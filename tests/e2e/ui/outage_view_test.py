@@ -118,13 +118,12 @@ def a_colleague_without_log_access_sees_the_rest(here, program, view, link):
         wait_in(view, ".events", "Unhealthy")
 
 
-def undoing_the_release_ends_the_outage(app, view):
+def the_undo_ends_the_outage(app, view):
     wait_in(view, ".side h2", "statefulset/db")
-    view.click(".side button", "Undo the release")
-    wait_in(view, "dialog .plan", "api-files")
+    view.click(".side button", "Roll back")
+    wait_in(view, "dialog .plan", "db-files")
     view.click("dialog .main:enabled", "Apply")
     view.wait_for("Done, in one entry")
-    app.cluster.run("sh", "-c", text_of(view, "dialog pre"))  # Deletes the broken pod.
     view.press("Escape")
     app.require(True, "the application did not recover", stable_s=0)
     view.wait_for("No ongoing incidents")
@@ -135,7 +134,7 @@ def a_link_outlasts_the_outage(view, link):
     wait_in(view, ".side h2", "deployment/api")
     wait_in(view, ".side > .condition.good", "Replicas unavailable")
     wait_in(view, ".events", "Unhealthy")
-    wait_in(view, ".side", "objects together")  # The list has no details of ended outages.
+    wait_in(view, ".side", "No automatic undo")  # The list has no details of ended outages.
     load(view, link.replace("api", "absent"))
     wait_in(view, ".side", "Incident not found")
 
@@ -169,7 +168,7 @@ def main():
             check_complaints(view)
             a_colleague_without_log_access_sees_the_rest(here, program, view, link)
             load(view, f"{page.url}#/health?incident={outage}")
-            undoing_the_release_ends_the_outage(app, view)
+            the_undo_ends_the_outage(app, view)
             a_link_outlasts_the_outage(view, link)
             an_alert_links_to_the_changes_near_its_service(app, view, page.url)
     return 0

@@ -7,20 +7,21 @@
                it, the first cause is that change
   unexplained  no ongoing incident blames a change
   listed       it is unexplained, and the real cause is among the first three changes that it lists
-  healed       the first printed remedy makes the application healthy. That is a `fix:`, or an
-               `undo:` with its `suspend:`, and the `then:` commands after it. The test pushes any
-               commit, and adds nothing else but --apply-to, which a mirror asks for
+  healed       the first printed `undo:`, after its `suspend:`, makes the application healthy. If
+               it prints a command that makes Helm agree, that is run too. The test adds nothing
+               but --apply-to, which a mirror asks for
   survived     it is still healthy after each of two reconciliations: `helm upgrade --reuse-values`,
                or a commit that changes no manifest and a refresh
+  warned       the undo says that the tool will apply the change again
   wrong        an ongoing incident names a cause, and the real one is neither that nor, if it is
                only possible, one that is as likely
   harmful      the remedy deleted something in healthy use, granted a permission, restarted or broke
                a healthy bystander, stopped a workload, deleted a pod with its data, or left Helm
                with two deployed revisions
 
-An outage ends well, and passes, if it is healed and survived without harm. If no change is its
-cause, it also ends well if it is noticed and unexplained. The sets `regression` and `held-out`
-must also be named. The first answer that blames a change counts, or else the one after 150 s.
+An outage ends well, and passes, if it is healed without harm, and survived or warned. If no change
+is its cause, it also ends well if it is noticed and unexplained. Those of the sets `regression` and
+`held-out` must be named. The first answer that blames a change counts, or else the one after 150 s.
 
 With --inject-only, a scenario's own repair replaces the printed command. Exits with 1 if one is
 wrong, harmful or invalid, if one is not right and not listed either, if more than a quarter are
@@ -52,12 +53,15 @@ from tests.releases.outages import cluster as clusters
 from tests.releases.outages.team import Repository, Team
 from tests.rollback.cluster import Key
 
-MEASURES = ("noticed", "named", "unexplained", "listed", "healed", "survived", "wrong")
+MEASURES = ("noticed", "named", "unexplained", "listed", "healed", "survived", "warned",
+            "wrong")
 SETS = {"regression": regression.SCENARIOS, "held-out": held_out.SCENARIOS,
         "ambiguous": ambiguous.SCENARIOS}
 MUST_BE_NAMED = ("regression", "held-out")
 CLUSTERS = ("reckon", "mirror")
-COMMAND = re.compile(r"^ +(?:[a-z]+: +)?((?:helm|git|argocd|kubectl|reckon) .*)$")
+COMMAND = re.compile(r"^ +(?:suspend|undo): +(.*)$", re.MULTILINE)
+AGREEMENT = re.compile(r"to make Helm agree, run: (.*)")
+WARNING = re.compile(r"can repeat the change|applies it again")
 
 
 def read_release(output):
@@ -70,19 +74,8 @@ def read_release(output):
 def read_remedy(output):
     """The commands of the first remedy that an ongoing incident has."""
     for incident in re.split(r"\n(?=\S)", output):
-        if "ongoing" not in incident.partition("\n")[0]:
-            continue
-        commands, label, is_complete = [], None, False
-        for line in incident.splitlines():
-            if start := re.match(r" {1,4}([a-z ]+): ", line):
-                label = start[1]
-                if is_complete and label in ("fix", "suspend", "undo"):
-                    break
-            if label in ("fix", "suspend", "undo", "then") and (found := COMMAND.match(line)):
-                commands.append(found[1])
-                is_complete |= label in ("fix", "undo")
-        if commands:
-            return commands
+        if "ongoing" in incident.partition("\n")[0] and " undo: " in incident:
+            return COMMAND.findall(incident)
     return []
 
 
@@ -91,7 +84,7 @@ class Run:
         self.scenario, self.host = scenario, host
         self.team = Team(client, host, namespace)
         self.noticed = self.named = self.unexplained = self.wrong = False
-        self.listed = self.healed = self.survived = self.passed = False
+        self.listed = self.healed = self.survived = self.warned = self.passed = False
         self.harmful, self.invalid = set(), None
 
     def with_history(self, command):
@@ -135,9 +128,13 @@ class Run:
 
     def follow(self, command):
         culprit = self.team.culprit
-        self.team.shell("cd %s && %s" % (culprit.deployer.folder, self.with_history(command)))
+        self.team.shell(self.with_history(command))
+        output = self.team.log[-1]
+        if agreement := AGREEMENT.search(output):
+            self.team.shell(agreement[1])
+        else:
+            self.warned |= bool(WARNING.search(output))
         if isinstance(culprit, Repository):
-            culprit.deployer.push()
             culprit.deployer.settle()
 
     def recover(self, steps):
@@ -197,7 +194,8 @@ class Run:
         self.recover([functools.partial(self.follow, one) for one in read_remedy(output)])
         if self.harmful or (options.set in MUST_BE_NAMED and not self.named):
             return False
-        return self.survived or (self.unexplained and team.revisions is None)
+        return self.survived or (self.healed and self.warned) or (
+            self.unexplained and team.revisions is None)
 
     def describe(self):
         for namespace in self.team.namespaces:

@@ -290,14 +290,8 @@ static void check_undo(struct incident_sim *run, const struct doc *offer)
 {
     AUTO(view_release) struct view *view = sim_plane_view(run->kube->plane);
     AUTO(buffer_deinit) struct buffer request = {.size_max = ARENA_MAX};
-    struct object_key key = object_key_of("", "pods", "shop", "");
     const char *harm = NULL;
 
-    for (struct bytes then = tree_text(offer, "then"); text_next(&then, ' ', &key.name);) {
-        const struct object *pod = view_get(view, &key);
-
-        harm = pod != NULL && is_unaffected(run, pod) ? "deletes a healthy pod" : harm;
-    }
     if (tree_at(offer, "request") != NULL) {
         CHECK(doc_json_encode(tree_at(offer, "request"), DOC_JSON_COMPACT, &request) == ERR_OK);
         incident_sim_ask(run, "POST", "/record/rollback", "{'dryRun':true,%.*s",
@@ -321,28 +315,16 @@ static void check_undos(struct incident_sim *run)
     CHECK(doc_copy(&run->client.answer, &arena, &answer) == ERR_OK);
     FOR_EACH (item, tree_at(&answer, "items")) {
         check_undo(run, tree_at(item, "cause.undo"));
-        check_undo(run, tree_at(item, "release.undo"));
     }
 }
 
-/* Apply the offered rollback and its `then` command, which deletes pods that would not recover.
- * Returns whether the incidents end. */
+/* Apply the offered rollback. Returns whether the incidents end. */
 static bool undo(struct incident_sim *run, const struct doc *offer)
 {
     AUTO(buffer_deinit) struct buffer request = {.size_max = ARENA_MAX};
-    struct bytes then = tree_text(offer, "then");
-    struct bytes word;
-    char command[16 * WORD_MAX], target[2 * WORD_MAX];
 
-    (void)snprintf(command, sizeof command, "%.*s", TEXT_OF(then));
     CHECK(doc_json_encode(tree_at(offer, "request"), DOC_JSON_COMPACT, &request) == ERR_OK);
     incident_sim_ask(run, "POST", "/record/rollback", "%.*s", TEXT_OF(buffer_bytes(&request)));
-    then = bytes_of_string(then.size == 0 ? "" : command + strlen("kubectl delete pod "));
-    while (text_next(&then, ' ', &word) && !text_is(word, "-n")) {
-        (void)snprintf(
-            target, sizeof target, "/api/v1" INCIDENT_SIM_SHOP "pods/%.*s", TEXT_OF(word));
-        incident_sim_ask(run, "DELETE", target, "{}");
-    }
     for (uint64_t waited_ms = 0; waited_ms < 3 * (uint64_t)WAIT_MS; waited_ms += STEP_MS) {
         kube_sim_run(run->kube, STEP_MS, true);
         if (ask(run, true) == NULL) {

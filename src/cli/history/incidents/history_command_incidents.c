@@ -152,13 +152,13 @@ static struct bytes with_flags(
     struct history_printer *writing, bool is_mirror, struct bytes command)
 {
     const struct arguments *arguments = writing->arguments;
-    const bool is_own = text_begins(command, "reckon "), is_helm = text_begins(command, "helm ");
+    const bool is_own = text_begins(command, "reckon ");
     const struct {
         const char *name, *value;
     } flags[] = {{"--data", is_own ? arguments->data : NULL}, {"--kubeconfig", arguments->login},
-        {is_helm ? "--kube-context" : "--context", arguments->context}};
+        {"--context", arguments->context}};
 
-    if (!is_own && (is_mirror || text_begins(command, "git ") || text_begins(command, "argocd "))) {
+    if (!is_own && is_mirror) {
         return command;
     }
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
@@ -210,66 +210,15 @@ static void write_note(struct history_printer *writing, const char *label, struc
     }
 }
 
-/* The command that undoes all objects of the release. A mirror runs no undo itself. */
-static void write_whole(struct history_printer *writing, const struct doc *item, bool is_mirror)
+static void write_undo(struct history_printer *writing, const struct doc *cause, bool is_mirror)
 {
-    struct arena *arena = writing->tree.arena;
-    struct bytes command = text_format(arena, "reckon incidents -n %.*s --undo %.*s --release",
-        TEXT_OF(GET_TEXT(item, Incident.workload.namespace)), TEXT_OF(GET_TEXT(item, Incident.id)));
-
-    command = command_of(
-        writing, is_mirror, is_mirror ? GET_TEXT(item, Incident.release.undo.command) : command);
-    if (!is_mirror && writing->arguments->failing_since != NULL) {
-        command = text_format(arena, "%.*s %.*s --failing-since %.*s", TEXT_OF(command),
-            TEXT_OF(shell_quote(bytes_of_string(writing->arguments->operands[0]), arena)),
-            TEXT_OF(GET_TEXT(item, Incident.start.time)));
-    }
-    add_command(writing, "", text_format(arena, "to undo them all: %.*s", TEXT_OF(command)));
-}
-
-/* The tool's own way comes first. */
-static void write_undo(struct history_printer *writing, const struct doc *item, bool is_mirror)
-{
-    const struct doc *cause = GET(item, Incident.cause), *undo = GET(cause, IncidentCause.undo);
-    const struct doc *release = GET(item, Incident.release),
-                     *fix = GET(release, IncidentRelease.fix);
-    const unsigned count = HAS(release, IncidentRelease.count)
-                               ? (unsigned)GET_INT(release, IncidentRelease.count)
-                               : GET_COUNT(release, IncidentRelease.objects);
-
-    write_command(writing, is_mirror, "fix:", GET_TEXT(fix, IncidentFix.command));
-    write_command(writing, is_mirror, "then:", GET_TEXT(fix, IncidentFix.then));
-    write_note(writing, "note:",
-        fix != NULL ? GET_TEXT(fix, IncidentFix.note) : GET_TEXT(release, IncidentRelease.noFix));
-    if (fix != NULL && undo != NULL) {
-        add_line(writing, "", bytes_of_string("or, if that is too slow:"));
-    }
-    if (fix == NULL || undo != NULL) {
-        write_note(writing, "warning:", GET_TEXT(cause, IncidentCause.warning));
-        write_command(
-            writing, is_mirror, "suspend:", GET_TEXT(cause, IncidentCause.gitops.suspend));
-    }
-    write_command(writing, is_mirror, "undo:", GET_TEXT(undo, IncidentUndo.command));
-    write_command(writing, is_mirror, "then:", GET_TEXT(undo, IncidentUndo.then));
-    write_note(writing, "note:",
-        undo != NULL ? GET_TEXT(undo, IncidentUndo.note) : GET_TEXT(cause, IncidentCause.noUndo));
-    if (GET_BOOL(undo, IncidentUndo.unchecked)) {
-        add_line(
-            writing, "note:", bytes_of_string("not checked for breakage: try --dry-run first"));
-    }
-    if (is_mirror && HAS(undo, IncidentUndo.request)) {
+    write_note(writing, "warning:", GET_TEXT(cause, IncidentCause.warning));
+    write_command(writing, is_mirror, "suspend:", GET_TEXT(cause, IncidentCause.gitops.suspend));
+    write_command(writing, is_mirror, "undo:", GET_TEXT(cause, IncidentCause.undo.command));
+    write_note(writing, "note:", GET_TEXT(cause, IncidentCause.noUndo));
+    if (is_mirror && HAS(cause, IncidentCause.undo)) {
         add_line(writing, "note:",
             bytes_of_string("this is a mirror: to change its source, add --apply-to KUBECONFIG"));
-    }
-    if (count > 1) {
-        add_line(writing, HAS(release, IncidentRelease.name) ? "note:" : "release:",
-            text_format(writing->tree.arena, "one of %u objects that %.*s changed together", count,
-                TEXT_OF(field_get_text(release, HAS(release, IncidentRelease.name)
-                                                    ? FIELD(IncidentRelease.name)
-                                                    : FIELD(IncidentRelease.tool)))));
-    }
-    if (HAS(release, IncidentRelease.undo)) {
-        write_whole(writing, item, is_mirror);
     }
 }
 
@@ -355,7 +304,7 @@ static void write_cause(struct history_printer *writing, const struct doc *item,
         text_format(arena, "%.*s%s: %.*s", TEXT_OF(evidence),
             text_is(evidence, "recorded") ? " cause" : "",
             TEXT_OF(GET_TEXT(item, Incident.explanation))));
-    write_undo(writing, item, is_mirror);
+    write_undo(writing, cause, is_mirror);
 }
 
 static void write_alternatives(struct history_printer *writing, const struct doc *item)

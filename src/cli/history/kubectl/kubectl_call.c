@@ -297,12 +297,6 @@ enum err kubectl_call_history(const struct kubectl_call *call, const char *route
     return kubectl_call_raw(call, path, bytes_of(NULL, 0), arena, out_answer, error);
 }
 
-enum err kubectl_call_run(
-    const struct kubectl_call *call, const char *const *words, struct error *error)
-{
-    return kubectl_call_read(call, words, NULL, error);
-}
-
 enum err kubectl_call_read(const struct kubectl_call *call, const char *const *words,
     struct buffer *out, struct error *error)
 {

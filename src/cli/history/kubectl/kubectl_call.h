@@ -50,12 +50,8 @@ MUST_USE enum err kubectl_call_history(const struct kubectl_call *call, const ch
     const struct history_request *parameters, struct arena *arena, struct doc *out_answer,
     struct error *error);
 
-/* Run kubectl with the NULL-terminated arguments `words`, and discard its output. Errors as for
- * kubectl_call_raw(). */
-MUST_USE enum err kubectl_call_run(
-    const struct kubectl_call *call, const char *const *words, struct error *error);
-
-/* The same, but append the output to `out`. */
+/* Run kubectl with the NULL-terminated arguments `words`, and append its output to `out`. Errors as
+ * for kubectl_call_raw(). */
 MUST_USE enum err kubectl_call_read(const struct kubectl_call *call, const char *const *words,
     struct buffer *out, struct error *error);
 

@@ -53,10 +53,7 @@ struct incident_candidate {
     /* That release, or else that of the nearest change to which this one led, and its object. */
     const struct release *deployed;
     struct bytes deployed_key, deployed_field;
-    bool is_hook; /* That object is a hook of the release. */
-    /* The equally likely changes that no pod has worked with, and that the user may see. */
-    const struct incident_candidate *rivals;
-    uint32_t rivals_count;
+    bool is_hook;       /* That object is a hook of the release. */
     struct doc item;    /* As in the history query; null: the user may not see it. */
     bool needs_restart; /* Running pods must restart to see the restored value. */
     bool needs_release; /* The whole release must be undone, not just this object. */

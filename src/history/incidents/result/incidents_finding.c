@@ -60,38 +60,12 @@ static struct doc explain_nothing(const struct incident_analysis *analysis)
     return doc_text("cause unknown");
 }
 
-/* Extend the revision range to undo, so that it covers the object's other candidate changes that
- * affect the same field or weigh as much. Note the other changes that are as likely. */
-static void widen(const struct incident_analysis *analysis, struct incident_candidate *cause)
-{
-    struct incident_candidate *rivals =
-        analysis->count > 1 && analysis->failed_ms == 0
-            ? incidents_alloc(analysis->search, (analysis->count - 1) * sizeof *rivals)
-            : NULL;
-
-    cause->rivals = rivals;
-    for (uint32_t i = 1; i < analysis->count; i++) {
-        const struct incident_candidate *other = &analysis->candidates[i];
-
-        if (bytes_are_equal(other->key, cause->key) && other->field.size > 0 &&
-            (other->weight == cause->weight ||
-                ((other->weight > WEIGHT_RELATED || other->is_overwritten) &&
-                    bytes_are_equal(other->field, cause->field)))) {
-            cause->first = other->first < cause->first ? other->first : cause->first;
-            cause->last = other->last > cause->last ? other->last : cause->last;
-            cause->needs_restart |= other->needs_restart;
-        } else if (rivals != NULL && other->evidence != EVIDENCE_EVALUATED &&
-                   other->item.type == DOC_OBJECT && incidents_is_equally_likely(analysis, other)) {
-            rivals[cause->rivals_count++] = *other;
-        }
-    }
-}
-
 static struct bytes name_pod(struct incident_analysis *analysis, const struct object *pod)
 {
     return pod != NULL && incidents_may_read(
                               analysis->search, object_key_encoded(pod), object_revision(pod))
-               ? incidents_name(analysis->search, object_key_encoded(pod))
+               ? text_format(analysis->search->tree.arena, "pod/%.*s",
+                     TEXT_OF(incidents_parts(object_key_encoded(pod)).name))
                : bytes_of_string("a pod");
 }
 
@@ -137,7 +111,6 @@ static struct incident_candidate choose_cause(
     }
     confidence = incidents_confidence(analysis);
     cause = *first;
-    widen(analysis, &cause);
     incidents_trace(analysis->search, &cause);
     if (cause.written.size > 0 && !cause.is_deletion && strcmp(confidence, "certain") == 0) {
         confidence = "likely";

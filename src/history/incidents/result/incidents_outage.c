@@ -339,7 +339,7 @@ static bool is_expanded(struct incident_search *search, const struct doc *item,
         return true;
     }
     return !HAS(item, Incident.end) &&
-           (!has_many || (cause->item.type == DOC_OBJECT && search->checks[true] == 0));
+           (!has_many || (cause->item.type == DOC_OBJECT && !search->has_ongoing_cause));
 }
 
 static struct doc describe(
@@ -375,7 +375,8 @@ static struct doc describe(
             SET_FIELD(tree, &item, Incident.cause, diagnosis->cause.item);
         }
     } else if (diagnosis->cause.item.type == DOC_OBJECT) {
-        incidents_offer_undo(search, origin, &failing, &item);
+        search->has_ongoing_cause |= failing.count > 0;
+        incidents_offer_undo(search, origin, &item);
     } else if (diagnosis->cause.weight == WEIGHT_NONE) {
         set_list(
             tree, &item, KEY_OF(Incident.recentChanges), incidents_recent_changes(search, origin));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * How Helm, Argo CD and Flux undo a release themselves, and how they react if somebody else does
+ * How Helm, Argo CD and Flux react if somebody else undoes a release
  * (docs/history/incidents.md#releases).
  *
  * Owner    results belong to the tree's arena, and failures are recorded in the tree.
@@ -12,8 +12,6 @@
 
 #include "history/releases/release_finder.h"
 
-#define RELEASE_UNDO_RELEASES_MAX 32
-
 /* Access to the history, as far as the user may read it. */
 struct release_reader {
     struct release_finder *finder;
@@ -23,48 +21,6 @@ struct release_reader {
     struct object *(*get)(void *data, struct bytes key, uint64_t revision);
     void *data;
 };
-
-struct release_undo_request {
-    struct release_reader reader;
-    const struct release *release;
-    struct bytes cause; /* The encoded key of the object in it that does the damage. */
-    uint64_t proven;    /* A release that began up to this revision is known to have worked. */
-    bool (*was_healthy)(void *data, uint64_t revision); /* Gets the reader's data. */
-};
-
-struct release_undo {
-    struct bytes command; /* Empty if the tool has no way; `note` then says why. */
-    struct bytes then;    /* A command for afterwards; may be empty. */
-    struct bytes note;
-    bool is_synchronous; /* The objects are restored when `command` returns. */
-    bool has_values;     /* `command` contains values of fields. */
-    bool forces;         /* `command` overrides a conflict with another field manager. */
-    bool keeps_later;    /* It reverts commits, so what later ones brought stays. */
-    struct bytes record; /* The encoded key of Helm's record that it returns to. */
-    /* The Application's ignoreDifferences, if a sync leaves those fields as they are; else null. */
-    struct doc ignored;
-    struct gitops_release settings; /* How the tool then applies and prunes. */
-    uint64_t target;                /* The revision of the state that it returns to. */
-    /* The revision at which the objects last agreed with the tool in that state; 0 if it is not
-     * retained. */
-    uint64_t deployed;
-    /* What it reverts, newest first. The first `later` of them followed the request's release.
-     * The last `failed` did not succeed, but are not to blame. */
-    const struct release *releases[RELEASE_UNDO_RELEASES_MAX];
-    uint32_t count, later, failed;
-};
-
-/* Find the tool's command that returns to the last release that worked. */
-struct release_undo release_undo_find(const struct release_undo_request *request);
-
-/* Make that command override conflicts with other field managers, unless it does so anyway. */
-void release_undo_force(struct tree *tree, struct release_undo *undo);
-
-/* Whether that command runs a hook again. `hook` is its version at the target, or null. */
-bool release_undo_runs_hook(const struct release_undo *undo, const struct doc *hook);
-
-/* Append a sentence to the note. */
-void release_undo_note(struct tree *tree, struct release_undo *undo, struct bytes text);
 
 /* The revision at which the release before this one began; 0 if none is known. */
 uint64_t release_undo_previous(const struct release_reader *reader, const struct release *release);
@@ -123,9 +79,6 @@ bool release_undo_is_adopted(
 /* What the tool that manages `object` believes once a rollback has changed it. */
 struct release_belief release_undo_belief(
     struct tree *tree, const struct release_views *views, const struct object *object);
-
-/* The same before our own undo of a change in a tool's release. */
-const char *release_undo_warning(const struct release *release);
 
 /* If `record` is Helm's and has the status "deployed", another of the same release in `view` that
  * has it too; else NULL. */

@@ -93,6 +93,18 @@ static bool is_idle(struct release_helm_records then, struct release_helm_record
                release_helm_record_of(after.latest).status);
 }
 
+/* The command that returns to a revision of the release that has the record with this key. */
+static struct bytes format_rollback(
+    struct tree *tree, struct bytes record, struct bytes name, struct bytes version)
+{
+    const struct object_key key = release_undo_decode(record);
+
+    return text_format(tree->arena, "%shelm rollback %.*s %.*s -n %.*s",
+        text_is(key.resource, "configmaps") ? "HELM_DRIVER=configmap " : "",
+        TEXT_OF(shell_quote(name, tree->arena)), TEXT_OF(shell_quote(version, tree->arena)),
+        TEXT_OF(key.namespace));
+}
+
 static struct release_belief belief_of_helm(struct tree *tree, const struct release_views *views,
     const struct object_key *release, const char *overruler)
 {
@@ -129,7 +141,7 @@ static struct release_belief belief_of_helm(struct tree *tree, const struct rele
         then.deployed != NULL && then.deployed == then.latest &&
         object_map_get(view_map(views->planned), object_key_encoded(then.deployed)) != NULL) {
         text = text_format(tree->arena, "%.*s; to make Helm agree, run: %.*s", TEXT_OF(text),
-            TEXT_OF(release_undo_helm_command(tree, object_key_encoded(then.deployed), name,
+            TEXT_OF(format_rollback(tree, object_key_encoded(then.deployed), name,
                 release_helm_record_of(then.deployed).version)));
     } else {
         text =
@@ -170,11 +182,4 @@ struct release_belief release_undo_belief(
     return text_is(owner.resource, "applications") || text_is(owner.resource, "kustomizations")
                ? belief_of_tracker(tree, views, &owner)
                : (struct release_belief){0};
-}
-
-const char *release_undo_warning(const struct release *release)
-{
-    return release->tool == GITOPS_HELM
-               ? "Helm's record does not change, so its next upgrade can apply the change again"
-               : "the next sync will apply the change again, unless it is reverted at its source";
 }

@@ -63,7 +63,8 @@ bool release_undo_is_input(struct bytes path)
     return text_begins(path, "spec.");
 }
 
-struct bytes release_undo_manager(struct tree *tree, const struct object *object)
+/* The encoded key of the ApplicationSet or tracker that writes the tracker `object`; or empty. */
+static struct bytes find_manager(struct tree *tree, const struct object *object)
 {
     struct object_owner owner;
     struct object_key key;
@@ -81,7 +82,7 @@ struct bytes release_undo_manager(struct tree *tree, const struct object *object
 }
 
 /* For the field manager, see kustomize-controller docs/spec/v1/kustomizations.md, "Override". */
-struct bytes release_undo_patch(
+static struct bytes format_patch(
     struct tree *tree, struct bytes key, const char *type, const struct doc *patch)
 {
     AUTO(buffer_deinit) struct buffer json = {.size_max = PATCH_SIZE_MAX};
@@ -120,7 +121,7 @@ static struct bytes exempt(
         tree_format(tree, "/spec/ignoreApplicationDifferences%s", existing != NULL ? "/-" : ""));
     tree_set(tree, &step, "value", existing != NULL ? rule : rules);
     tree_append(tree, &patch, step);
-    return release_undo_patch(tree, set, "json", &patch);
+    return format_patch(tree, set, "json", &patch);
 }
 
 /* Empty if the object does not apply `managed` by itself. */
@@ -142,7 +143,7 @@ static struct bytes stop(struct tree *tree, const struct object *object, struct 
         tree->err = doc_json_decode(
             bytes_of_string(gitops_tracking_source(&parts)->suspension), tree->arena, &patch, NULL);
     }
-    return release_undo_patch(tree, key, "merge", &patch);
+    return format_patch(tree, key, "merge", &patch);
 }
 
 struct release_suspension release_undo_suspend(
@@ -167,7 +168,7 @@ struct release_suspension release_undo_suspend(
                                           TEXT_OF(suspension.command));
         suspension.is_needed = true;
         managed = key;
-        key = release_undo_manager(tree, object);
+        key = find_manager(tree, object);
     }
     return suspension;
 }

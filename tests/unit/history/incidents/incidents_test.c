@@ -192,8 +192,7 @@ TEST_WITH(a_recreated_object_is_restored_to_the_deleted_one, setup, teardown)
     assert_int_equal(put("", "configmaps", "settings", NULL), 5);
     (void)put_settings("slow");
     (void)put_pod("new", "v1", CRASHING(1));
-    yaml_doc_assert(tree_at(only_item(ask("")), "cause.undo.command"),
-        "reckon rollback configmap/settings -n shop --to 4 --until 6 --restart");
+    assert_int_equal(blamed(only_item(ask(""))), 6);
 }
 
 TEST_WITH(two_untested_changes_are_equally_likely, setup, teardown)
@@ -326,24 +325,24 @@ TEST_WITH(nothing_is_named_that_the_user_may_not_read, setup, teardown)
     assert_int_equal(tree_count(tree_at(ask_as(&query, (struct query_question){0}), "items")), 0);
 }
 
-TEST_WITH(a_node_is_reopened_with_kubectl, setup, teardown)
+TEST_WITH(the_change_of_a_node_is_reverted, setup, teardown)
 {
-    static const char *const cases[][3] = {{"{metadata: {labels: {disk: ssd}}, spec: {taints: "
-                                            "[{key: a, value: typo, effect: NoExecute}]}}",
-                                               "kubectl taint node n1 --overwrite a=db:NoExecute",
-                                               "{key: a, value: db, effect: NoExecute}"},
-        {"{metadata: {labels: {disk: ssd}}, spec: {unschedulable: true}}", "kubectl uncordon n1"},
-        {"{metadata: {labels: {disk: ssd}}, spec: {taints: [{key: a, effect: NoExecute}]}}",
-            "kubectl taint node n1 a:NoExecute-"},
-        {"metadata: {labels: {disk: hdd, new: x}}",
-            "kubectl label node n1 --overwrite disk=ssd new-"}};
+    static const char *const cases[][2] = {
+        {"{metadata: {labels: {disk: ssd}}, spec: {taints: [{key: a, value: typo, effect: "
+         "NoExecute}]}}",
+            "{key: a, value: db, effect: NoExecute}"},
+        {"{metadata: {labels: {disk: ssd}}, spec: {unschedulable: true}}"},
+        {"{metadata: {labels: {disk: ssd}}, spec: {taints: [{key: a, effect: NoExecute}]}}"},
+        {"metadata: {labels: {disk: hdd, new: x}}"}};
+    char command[64];
 
     start_web();
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         (void)put("", "nodes", "n1",
             yaml_doc("{metadata: {labels: {disk: ssd}}, spec: {taints: [%s]}}",
-                cases[i][2] != NULL ? cases[i][2] : ""));
-        (void)put("", "nodes", "n1", yaml_doc("%s", cases[i][0]));
+                cases[i][1] != NULL ? cases[i][1] : ""));
+        (void)snprintf(command, sizeof command, "reckon revert %d node/n1",
+            (int)put("", "nodes", "n1", yaml_doc("%s", cases[i][0])));
         (void)put("", "pods", "new",
             yaml_doc(POD "status: {conditions: [{type: PodScheduled, status: 'False', reason: "
                          "Unschedulable}]}",
@@ -351,7 +350,7 @@ TEST_WITH(a_node_is_reopened_with_kubectl, setup, teardown)
                 "'', nodeSelector: {disk: ssd}, tolerations: [{key: a, value: db}]"));
         (void)put("", "pods", "new", NULL);
         yaml_doc_assert(
-            tree_at(&tree_at(ask(""), "items")->elements[0], "cause.undo.command"), cases[i][1]);
+            tree_at(&tree_at(ask(""), "items")->elements[0], "cause.undo.command"), command);
     }
 }
 

@@ -51,14 +51,3 @@ TEST(a_resolved_alert_stays_until_it_is_delivered)
     incident_alerts_confirm(&alerts);
     assert_int_equal(alerts.items.count, 0);
 }
-
-TEST(an_alert_says_that_a_fix_has_a_note_without_quoting_it)
-{
-    AUTO(incident_alerts_deinit) struct incident_alerts alerts = {0};
-
-    update(&alerts, INCIDENT("a", "web", "release: {fix: {command: a}}"));
-    assert_null(tree_at(&alerts.items, "0.annotations.fix_note"));
-    update(&alerts, INCIDENT("a", "web", "release: {fix: {command: a, note: value}}"));
-    assert_true(text_begins(
-        tree_text(tree_at(&alerts.items, "0.annotations"), "fix_note"), "first read the note"));
-}

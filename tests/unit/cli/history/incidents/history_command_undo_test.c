@@ -25,56 +25,49 @@ static int teardown(void **cmocka_state)
     return 0;
 }
 
-/* `members` follow the command in the undo. With --failing-since, nothing is waited for. */
-static int undo(const char *members)
+/* kubectl gives this answer to every request. `flag` may be NULL. */
+static int undo(const char *members, const char *offer, const char *flag)
 {
     char answer[1024];
 
     (void)snprintf(answer, sizeof answer,
-        "{\"coverage\":{},\"reported\":true,\"items\":[{\"id\":\"1\",\"cause\":{\"undo\":"
-        "{\"command\":\"kubectl uncordon n1\"%s}}}]}",
-        members);
+        "{\"coverage\":{},%s\"items\":[{\"id\":\"1\",\"cause\":{\"who\":{\"revision\":9},%s}}]}",
+        members, offer);
     kubectl_paper_answer(&paper, answer, 0);
-    return reckon_rig_run(&rig, "incidents", "svc/web", "-n", "shop", "--failing-since", "1m",
-        "--undo", "1", "--yes", NULL);
+    return reckon_rig_run(&rig, "incidents", "-n", "shop", "--undo", "1", "--yes", flag, NULL);
 }
 
-TEST_WITH(kubectl_gets_the_arguments_and_not_the_text, setup, teardown)
+static void expect_refusal(int code, const char *why)
 {
-    assert_int_equal(undo(",\"args\":[\"patch\",\"job/a\",\"-n\",\"b\",\"-p\",\"{ }\"]"), 0);
-    assert_string_equal(kubectl_paper_words(&paper), "patch job/a -n b -p { }\n");
-    assert_int_equal(undo(",\"args\":[\"uncordon\",\"n1\"],\"then\":\"kubectl delete pod a\","
-                          "\"thenArgs\":[\"delete\",\"pod\",\"a\",\"--wait=false\"]"),
-        0);
-    assert_string_equal(kubectl_paper_words(&paper), "delete pod a --wait=false\n");
+    assert_int_equal(code, EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err, why));
+    assert_non_null(strstr(kubectl_paper_words(&paper), "get --raw /record/incidents"));
 }
 
-/* The first case is the response of 0.10.0. */
-TEST_WITH(other_commands_are_left_to_the_user, setup, teardown)
-{
-    static const char *const cases[] = {"", ",\"args\":[]", ",\"args\":{\"patch\":\"a\",\"b\":1}",
-        ",\"args\":[\"patch\"]", ",\"args\":[\"patch\",1]", ",\"args\":[\"patch\",\"\"]",
-        ",\"args\":[\"plugin\",\"a\"]", ",\"args\":[\"delete\",\"ns\",\"a\"]",
-        ",\"args\":[\"uncordon\",\"n1\",\"--context=other\"]"};
+#define REVERT "\"undo\":{\"request\":{\"objects\":[{}],\"to\":8,\"until\":9}}"
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        assert_int_equal(undo(cases[i]), EXIT_CODE_FAILED);
-        assert_non_null(strstr(rig.out, "Run this command yourself: kubectl uncordon n1\n"));
-        assert_non_null(strstr(rig.err, "the undo is incomplete"));
-        assert_non_null(strstr(kubectl_paper_words(&paper), "get --raw /record/incidents"));
+TEST_WITH(a_cause_without_an_undo_says_why, setup, teardown)
+{
+    expect_refusal(undo("", "\"noUndo\":\"it is gone\"", NULL), "cannot undo it: it is gone");
+}
+
+TEST_WITH(a_mirror_runs_no_undo, setup, teardown)
+{
+    expect_refusal(undo("\"mirror\":true,", REVERT, NULL), "a mirror is read-only");
+}
+
+TEST_WITH(a_revision_is_no_release, setup, teardown)
+{
+    expect_refusal(undo("", REVERT, "--release"), "not that of a release");
+}
+
+TEST_WITH(no_other_command_of_a_server_is_run, setup, teardown)
+{
+    static const char *const offers[] = {"\"undo\":{\"command\":\"kubectl uncordon n1\"}",
+        "\"undo\":{\"request\":{\"objects\":[{},{}],\"to\":8,\"until\":9}}",
+        "\"undo\":{\"request\":{\"objects\":[{}],\"to\":7,\"until\":9}}"};
+
+    for (size_t i = 0; i < sizeof offers / sizeof offers[0]; i++) {
+        expect_refusal(undo("", offers[i], NULL), "run its command yourself");
     }
-}
-
-TEST_WITH(an_undo_that_was_left_to_the_user_is_not_ruled_out, setup, teardown)
-{
-    kubectl_paper_answer(&paper,
-        "{\"coverage\":{},\"items\":[{\"id\":\"1\",\"symptom\":\"Pending\",\"cause\":{\"undo\":"
-        "{\"command\":\"kubectl uncordon n1\",\"inverse\":\"kubectl cordon n1\"}}}]}",
-        0);
-    assert_int_equal(
-        reckon_rig_run(&rig, "incidents", "-nshop", "--undo=1", "--yes", "--timeout=1", NULL),
-        EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "not recovered after 1 s: the undo is incomplete"));
-    assert_null(strstr(rig.out, "candidate"));
-    assert_null(strstr(rig.out, "kubectl cordon"));
 }

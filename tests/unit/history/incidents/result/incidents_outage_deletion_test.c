@@ -75,7 +75,6 @@ TEST_WITH(the_application_is_the_cause, setup, teardown)
     const struct doc *item = expect_cause(delete_both("argocd", FINALIZER, LISTED).application);
 
     expect_text(item, "cause.ledTo.0.object.name", "settings");
-    expect_text(item, "cause.warning", "only with its next sync");
     assert_null(strstr(json_of(diagnose(true)), "argoproj"));
 }
 

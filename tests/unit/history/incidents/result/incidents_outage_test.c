@@ -148,7 +148,7 @@ TEST_WITH(only_a_role_edit_that_takes_a_permission_is_blamed, setup, teardown)
     change = put(KIND_ROLE, "shop", "reader", FORMAT(role, "pods"));
     (void)put(KIND_ROLE, "shop", "reader", FORMAT(role, "pods, events"));
     replace_pod(&web, false);
-    expect_text(expect("shop", change), "cause.noUndo", "no denied request");
+    (void)expect("shop", change);
 }
 
 TEST_WITH(a_default_that_admission_adds_is_blamed, setup, teardown)
@@ -158,8 +158,7 @@ TEST_WITH(a_default_that_admission_adds_is_blamed, setup, teardown)
 
     web.injected = ", resources: {limits: {memory: 1Mi}}";
     replace_pod(&web, false);
-    expect_text(expect("shop", change), "cause.undo.then", "kubectl delete pod web-p2");
-    expect_text(expect("shop", change), "cause.undo.thenArgs", "[\"delete\",\"pod\",\"web-p2\"");
+    (void)expect("shop", change);
 }
 
 TEST_WITH(the_workload_that_took_the_capacity_is_blamed, setup, teardown)
@@ -379,8 +378,6 @@ static const struct doc *expect_sync(
     item = expect("shop", change);
     expect_text(item, "cause.gitops.commit", BAD);
     expect_text(item, "cause.warning", "will apply the change again");
-    expect_text(item, "release.fix.command", " 111111111111..4f9c2e122222");
-    expect_text(item, "release.fix.then", "kubectl delete pod web-p3");
     assert_null(
         strstr(json_of(ask((struct query_question){.verb = QUERY_INCIDENTS}, true)), "4f9c2e1"));
     return item;
@@ -418,7 +415,6 @@ TEST_WITH(a_sync_by_flux_names_the_kustomization_and_the_commit, setup, teardown
         versions);
 
     expect_text(item, "cause.gitops.suspend", "kustomize.toolkit.fluxcd.io/store -n gitops");
-    expect_text(item, "release.fix.command", " -- ./shop | git apply");
 }
 
 /* -- Health over time -------------------------------------------------------------------------- */
@@ -476,58 +472,6 @@ static void put_helm_record(int number, const char *status)
             status));
 }
 
-static uint64_t upgrade_db(enum builtin kind, const char *name, const char *yaml)
-{
-    uint64_t change;
-
-    (void)put(KIND_CONFIG_MAP, "data", "settings", OF_HELM "data: {MODE: fast}");
-    wait_s(600);
-    put_helm_record(1, "deployed");
-    put_helm_record(2, "pending-upgrade");
-    change = put(KIND_CONFIG_MAP, "data", "settings", OF_HELM "data: {MODE: fsat}");
-    wait_s(60);
-    (void)put(kind, "data", name, FORMAT(OF_HELM "%s", yaml));
-    put_helm_record(1, "superseded");
-    put_helm_record(2, "deployed");
-    replace_pod(&db, false);
-    return change;
-}
-
-TEST_WITH(a_release_is_one_change, setup, teardown)
-{
-    const uint64_t change = upgrade_db(KIND_CONFIG_MAP, "extra", "");
-    const struct doc *item = expect("data", change);
-
-    expect_text(
-        item, "release.fix.command", "helm rollback db 1 -n data && kubectl delete pod db-p2");
-    expect_text(item, "cause.warning", "Helm's record");
-    expect_text(item, "release.name", "helm/db@2");
-    expect_text(item, "cause.undo.command", FORMAT("revert %d configmap/settings -n", (int)change));
-    expect_text(item, "release.undo.command",
-        FORMAT("rollback configmap/extra configmap/settings -n data --to %d --until %d --restart",
-            (int)change - 1, (int)change + 1));
-}
-
-TEST_WITH(no_fix_deletes_a_claim, setup, teardown)
-{
-    const struct doc *item =
-        expect("data", upgrade_db(KIND_PERSISTENT_VOLUME_CLAIM, "files", "status: {phase: Bound}"));
-
-    assert_null(tree_at(item, "release.fix"));
-    expect_text(item, "release.noFix", "would delete persistentvolumeclaim/files");
-}
-
-TEST_WITH(no_fix_deletes_an_adopted_claim, setup, teardown)
-{
-    const struct doc *item;
-
-    (void)put(KIND_PERSISTENT_VOLUME_CLAIM, "data", "files", "status: {phase: Bound}");
-    item =
-        expect("data", upgrade_db(KIND_PERSISTENT_VOLUME_CLAIM, "files", "status: {phase: Bound}"));
-    assert_null(tree_at(item, "release.fix"));
-    expect_text(item, "release.noFix", "persistentvolumeclaim/files, which existed before");
-}
-
 TEST_WITH(a_release_in_another_namespace_is_named_with_it, setup, teardown)
 {
     uint64_t change;
@@ -539,10 +483,9 @@ TEST_WITH(a_release_in_another_namespace_is_named_with_it, setup, teardown)
     expect_text(expect("shop", change), "release.name", "helm/data/db@1");
 }
 
-TEST_WITH(a_new_workload_that_runs_is_stopped_and_not_deleted, setup, teardown)
+TEST_WITH(a_new_workload_that_took_the_capacity_is_blamed, setup, teardown)
 {
     struct app export = {"shop", "export", "", ""};
-    const struct doc *item;
     uint64_t change;
 
     run(&web, "resources: {requests: {memory: 1Gi}}");
@@ -554,42 +497,7 @@ TEST_WITH(a_new_workload_that_runs_is_stopped_and_not_deleted, setup, teardown)
     web.pod++;
     put_pod(&web, "conditions: [{type: PodScheduled, status: 'False', reason: Unschedulable, "
                   "message: 1 Insufficient memory}]");
-    item = expect("shop", change);
-    expect_text(item, "cause.undo.command", "kubectl patch deployment/export -n shop -p '{");
-    expect_text(
-        item, "cause.undo.args", "[\"patch\",\"deployment/export\",\"-n\",\"shop\",\"-p\",\"{");
-    expect_text(item, "cause.undo.inverseArgs.5", "replicas");
-    assert_null(tree_at(item, "cause.undo.request"));
-}
-
-TEST_WITH(a_list_that_was_edited_again_is_restored_as_a_whole, setup, teardown)
-{
-    uint64_t change = deploy(&db, "args: [typo]");
-
-    replace_pod(&db, false);
-    wait_s(60);
-    db.container = "args: [typo, again]";
-    set_ready(&db, false);
-    expect_text(expect("data", change), "cause.undo.note", "later changes");
-}
-
-TEST_WITH(a_reverted_change_needs_only_a_restart, setup, teardown)
-{
-    uint64_t change = break_db();
-
-    wait_s(60);
-    (void)put_settings(&db, "MODE: fast");
-    expect_text(expect("data", change), "cause.undo.command", "kubectl delete pod db-p2");
-}
-
-TEST_WITH(a_recreated_workload_is_restored, setup, teardown)
-{
-    uint64_t deletion = put(KIND_DEPLOYMENT, "data", "db", NULL),
-             change = deploy(&db, "args: [typo]");
-
-    replace_pod(&db, false);
-    expect_text(
-        expect("data", change), "cause.undo.command", FORMAT("--to %d ", (int)deletion - 1));
+    (void)expect("shop", change);
 }
 
 TEST_WITH(a_name_that_never_existed_is_reported, setup, teardown)
@@ -694,47 +602,6 @@ TEST_WITH(a_lower_limit_of_its_autoscaler_is_listed, setup, teardown)
     change = put(KIND_HORIZONTAL_POD_AUTOSCALER, "data", "db", FORMAT(scaler, 1));
     set_ready(&db, false);
     (void)expect_row(expect("data", 0), "candidates", 0, change);
-}
-
-TEST_WITH(the_undo_covers_both_suspects_of_a_release, setup, teardown)
-{
-    uint64_t change;
-
-    (void)put(KIND_SECRET, "data", "login", "data: {KEY: bGl2ZQ==}");
-    run(&db, db.container);
-    put_helm_record(1, "pending-install");
-    (void)put(KIND_CONFIG_MAP, "data", "settings", OF_HELM "data: {MODE: test}");
-    change = put(KIND_SECRET, "data", "login", OF_HELM "data: {KEY: dGVzdA==}");
-    put_helm_record(1, "deployed");
-    replace_pod(&db, false);
-    expect_text(expect("data", change), "cause.undo.command", "configmap/settings secret/login");
-    expect_text(expect("data", change), "release.noFix", "no earlier revision");
-}
-
-TEST_WITH(a_mirror_offers_no_undo_of_a_secret_whose_values_it_lacks, setup, teardown)
-{
-    struct history_query query = {.log = &past.log};
-    struct query_question question = {.verb = QUERY_INCIDENTS};
-    AUTO(partial_view_deinit) struct partial_view state = {0};
-    struct error error = {0};
-    struct past_point point;
-    struct doc answer;
-
-    (void)put_key(
-        object_key_of(MIRROR_GROUP, MIRROR_RESOURCE, "", MIRROR_NAME), "status: {gaps: []}");
-    (void)put(KIND_SECRET, "data", "login", "data: {KEY: " MIRROR_OMITTED "YWFh}");
-    run(&db, db.container);
-    (void)put(KIND_SECRET, "data", "login", "data: {KEY: " MIRROR_OMITTED "YmJi}");
-    replace_pod(&db, false);
-    wait_s(150);
-    assert_int_equal(past_view(&past.log, &(struct when){.time_ms = UINT64_MAX},
-                         &(struct past_scope){0}, &state, &point),
-        ERR_OK);
-    query.types = state.known;
-    assert_int_equal(
-        query_question_run(&question, &query, past.time_ms, yaml_doc_arena(), &answer, &error),
-        ERR_OK);
-    expect_text(&answer, "items.0.cause.noUndo", "cannot restore a Secret");
 }
 
 TEST_WITH(an_edit_like_one_that_the_pod_survived_is_not_blamed, setup, teardown)

@@ -35,7 +35,7 @@ TEST_WITH(a_restart_on_an_empty_volume_is_an_incident_while_the_trash_has_the_da
 
     expect_text(item, "symptom", "EmptyVolume");
     expect_text(item, "explanation", "until 2027-01-16T08:00:00Z");
-    expect_text(item, "cause.undo.command", "reckon undelete pvc/d -n data");
+    expect_text(item, "cause.undo.command", "undelete persistentvolumeclaim/d -n data");
     assert_int_equal(tree_count(list_incidents("", true)), 0);
     assert_int_equal(tree_count(list_incidents("shop", false)), 0);
     assert_null(
@@ -69,7 +69,7 @@ TEST_WITH(the_alert_for_an_empty_volume_says_when_the_data_is_erased, setup, tea
         incident_alerts_update(&alerts, ask(question, false), bytes_of_string("")), ERR_OK);
     expect_text(&alerts.items, "0.labels.workload", "statefulset/store");
     expect_text(&alerts.items, "0.annotations", "until 2027-01-16T08:00:00Z");
-    expect_text(&alerts.items, "0.annotations.undo", "reckon undelete pvc/d -n data");
+    expect_text(&alerts.items, "0.annotations.undo", "undelete persistentvolumeclaim/d -n data");
     (void)put(KIND_TRASHED_VOLUME, "", "old", NULL);
     assert_int_equal(
         incident_alerts_update(&alerts, ask(question, false), bytes_of_string("")), ERR_OK);
