@@ -104,6 +104,16 @@ class User:
         self.wait(claim, lambda one: one["status"]["phase"] == "Bound"
                   and one["spec"]["volumeName"] == volume.name)
 
+    def publish(self, name):
+        """Create a Deployment and its Ingress. Return the spec of the Service between them."""
+        labels = {"app": name}
+        self.create("Deployment", name, spec={"selector": {"matchLabels": labels}, "template": {
+            "metadata": {"labels": labels},
+            "spec": {"containers": [{"name": "app", "image": "app"}]}}})
+        self.create("Ingress", name, spec={"defaultBackend": {
+            "service": {"name": name, "port": {"number": 80}}}})
+        return {"selector": labels, "ports": [{"port": 80}]}
+
     def webhook(self, respond):
         """Start a webhook server, and return its clientConfig."""
         folder = str(self.cluster.folder / self.namespace.name)

@@ -64,7 +64,7 @@ def unreadable_secret(user):
     user.run(command)
 
 
-@follows("to confirm, use --delete-data (deleteData", "To apply it anyway: ",
+@follows("to confirm, use --delete-data (deleteData", "this plan DESTROYS DATA",
          "--delete-data accepts that")
 def data_loss(user):
     good = user.mark()
@@ -168,3 +168,65 @@ def new_data_loss_between_entries(user):
     user.expect_exists(claim)
     user.run(command + " --dry-run")
     user.printed("DESTROY +(%s)" % claim.operand())
+
+
+@follows("add --allow-breakage (allowBreakage", "BREAKS what works now. To apply it anyway: ")
+def breakage(user):
+    good = user.mark()
+    service = user.create("Service", "front", spec=user.publish("front"))
+    user.reckon("rollback", service, "--to", good, fails=True)
+    user.printed("(ingress/front: .* does not exist)")
+    user.expect_exists(service)
+    user.run(user.command + " --dry-run")
+    user.run(user.printed("To apply it anyway: (.*)"))
+    user.printed("(ingress/front -n breakage would break now)")
+    expect(user.cluster.find(service) is None, "the Service is deleted")
+
+
+@follows("would break what works now; reckon revert")
+def breakage_by_an_automatic_rollback(user):
+    def apply(name):
+        return user.cluster.client.ask("POST", "/record/apply", {
+            "namespace": user.namespace.name, "confirmWithinSeconds": 10, "items": [{
+                "apiVersion": "v1", "kind": "Service", "metadata": {"name": name},
+                "spec": {**spec, "selector": {"app": name}}}]})["deadline"]["metadata"]["name"]
+
+    spec = user.publish("earlier")
+    deadlines = {"RolledBack": apply("earlier"), "Stopped": apply("later")}
+    user.publish("later")
+    for phase, name in deadlines.items():
+        user.run("kubectl wait --timeout 60s --for jsonpath={.status.phase}=%s "
+                 "rollbackdeadline/%s" % (phase, name))
+    user.run("kubectl get -o json rollbackdeadline " + deadlines["Stopped"])
+    service = user.key("Service", "later")
+    user.reckon("revert", user.cluster.find(service)["metadata"]["resourceVersion"], "--dry-run")
+    user.printed("(ingress/later .* would break now)")
+
+
+@follows("is out of date")
+def write_of_another_user_after_the_preview(user):
+    colleague = user.cluster.service_account("colleague", "kubectl")
+    good, namespace = user.mark(), user.namespace._replace(name="after-the-preview")
+    secret = Key("Secret", namespace.name, "key")
+    user.cluster.create(namespace)
+    user.wait(user.account._replace(namespace=namespace.name))
+    user.reckon("rollback", namespace, "--to", good, "--dry-run")
+    user.cluster.create(secret, colleague)
+    user.run(user.printed("To apply this plan: (.*)"), fails=True)
+    user.expect_exists(secret)
+    user.reckon("rollback", namespace, "--to", good, "--dry-run")
+    user.printed("(delete +secret/key)")
+    user.run(user.printed("To apply this plan: (.*)"))
+    user.wait(secret, lambda one: one is None)
+
+
+@follows("that the plan did not list: see a dry run")
+def new_object_between_entries(user):
+    keys, good = delete_large_objects(user)
+    namespace = user.namespace._replace(name="between-entries")
+    user.cluster.create(namespace)
+    user.wait(user.account._replace(namespace=namespace.name))
+    run_with_writer(user, "reckon rollback %s %s -n %s --to %d" % (
+        " ".join(map(Key.operand, keys)), namespace, user.namespace.name, good),
+        "create secret generic key -n " + namespace.name)
+    user.expect_exists(Key("Secret", namespace.name, "key"))

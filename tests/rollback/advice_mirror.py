@@ -160,3 +160,14 @@ def operators_without_audit_records(user):
     expect(not cluster.find(job)["spec"]["suspend"], "the Job goes on running")
     user.reckon("rollback", old, "--to", good, "--yes", apply_to(user))
     user.expect_exists(old)
+
+
+@follows("the plan would break what works now; to accept that, add", needs_mirror=True)
+def breakage_in_the_source(user):
+    good = user.mark()
+    service = user.create("Service", "front", spec=user.publish("front"))
+    user.mark(service, user.key("Deployment", "front"), user.key("Ingress", "front"))
+    user.reckon("rollback", service, "--to", good, "--yes", apply_to(user), fails=True)
+    user.expect_exists(service)
+    user.repeat_with(r"to accept that, add (\S+)")
+    user.wait(service, lambda one: one is None)

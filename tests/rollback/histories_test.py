@@ -120,6 +120,10 @@ class History:
             command += " --partial"
             self.counts["with --partial"] += 1
             code, output = self.cluster.run(command + connection)
+        if code != 0 and "add --allow-breakage" in output:
+            command += " --allow-breakage"
+            self.counts["with --allow-breakage"] += 1
+            code, output = self.cluster.run(command + connection)
         self.actions.record.add(command)
         verdict = Verdict(self.states, request, output)
         is_in_gap = code != 0 and self.is_in_gap(output)

@@ -19,6 +19,7 @@
 #include "api/history/exchange_past.h"
 #include "api/history/exchange_plan.h"
 #include "api/history/exchange_rollback_authors.h"
+#include "api/history/exchange_rollback_breakage.h"
 #include "api/history/past_access.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -137,8 +138,8 @@ static void on_written(struct exchange *exchange)
     }
 }
 
-/* A log entry's preconditions cannot cover PersistentVolumeClaims created since the prediction, so
- * the newest state is checked just before the commit. */
+/* A log entry's preconditions cannot cover objects created since the prediction, so the newest
+ * state is checked just before the commit. */
 static void on_latest(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -148,12 +149,15 @@ static void on_latest(struct exchange *exchange)
         return;
     }
     if (!rollback_consequences_hold(
-            rollback_simulation_outcome(rollback->simulation), exchange->view)) {
+            rollback_simulation_outcome(rollback->simulation), exchange->view) ||
+        rollback_progress_has_unseen_content(&rollback->plan, rollback->now, exchange->view)) {
         retry(exchange);
-    } else {
-        end_simulation(exchange);
-        exchange_write(exchange, on_written);
+        return;
     }
+    if (rollback->breakage == NULL) { /* Otherwise the response needs it. */
+        end_simulation(exchange);
+    }
+    exchange_write(exchange, on_written);
 }
 
 /* A part may not lose more data than the whole plan, which is what the user has approved. */
@@ -199,6 +203,8 @@ static void decide(struct exchange *exchange)
         exchange_rollback_fail_partial(exchange);
     } else if (!exchange->is_dry_run && has_unapproved_loss(rollback)) {
         exchange_rollback_fail_data_loss(exchange);
+    } else if (!exchange->is_dry_run && exchange_rollback_is_blocked(exchange)) {
+        exchange_rollback_fail_breakage(exchange);
     } else if (exchange->is_dry_run || rollback->stage == STAGE_PREDICTED ||
                !has_writes(exchange) ||
                (rollback->parts_count > 0 && rollback->overflow == OVERFLOW_PREVIEW)) {
@@ -211,6 +217,18 @@ static void decide(struct exchange *exchange)
 }
 
 /* -- Prediction -------------------------------------------------------------------------------- */
+
+static void on_checked(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    if (exchange_check(exchange,
+            rollback_plan_id_add_removals(&rollback->found_id, &rollback->plan, rollback->now)) &&
+        exchange_rollback_add_blockers_to_id(exchange) &&
+        exchange_rollback_check_plan_id(exchange)) {
+        decide(exchange);
+    }
+}
 
 static void find_breakage(struct exchange *exchange)
 {
@@ -234,7 +252,7 @@ static void find_breakage(struct exchange *exchange)
             return;
         }
     }
-    decide(exchange);
+    on_checked(exchange);
 }
 
 /* Fill in the states that the breakage check compares. */
@@ -288,14 +306,11 @@ static void on_predicted(struct exchange *exchange)
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
 
-    if (!exchange_rollback_check_plan_id(exchange)) {
-        return;
-    }
-    if (exchange->is_dry_run &&
+    if ((exchange->is_dry_run || rollback->batch == NULL) &&
         (rollback->simulation != NULL || rollback->stage == STAGE_PREDICTED)) {
         start_breakage(exchange);
     } else {
-        decide(exchange);
+        on_checked(exchange);
     }
 }
 

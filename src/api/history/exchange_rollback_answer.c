@@ -5,6 +5,7 @@
 #include "api/audit/exchange_audit.h"
 #include "api/errors/exchange_errors.h"
 #include "api/history/exchange_rollback_authors.h"
+#include "api/history/exchange_rollback_breakage.h"
 #include "api/history/exchange_rollback_impl.h"
 #include "api/mirror/exchange_mirror.h"
 #include "base/auto.h"
@@ -233,9 +234,9 @@ static void show_consequences(struct exchange *exchange, struct tree *tree, stru
     SET_FIELD(tree, response, Plan.consequences, list);
 }
 
-static void show_breakage(
-    const struct exchange_rollback *rollback, struct tree *tree, struct doc *response)
+static void show_breakage(struct exchange *exchange, struct tree *tree, struct doc *response)
 {
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct breakage *breakage = rollback->breakage;
     const struct doc limits = breakage_limits(breakage);
 
@@ -247,6 +248,11 @@ static void show_breakage(
 
         if (object_key_decode(finding->subject, &key) == ERR_OK) {
             show_key(tree, registry_kind_of(rollback->now, &key), &key, &item);
+            if (exchange_rollback_is_blocker(exchange, finding)) {
+                SET_FIELD(tree, &item, BreakageFinding.blocks, doc_bool(true));
+                SET_FIELD(tree, response, RollbackResult.breaks,
+                    doc_int(GET_INT(response, RollbackResult.breaks) + 1));
+            }
             breakage_verdict_add(tree, finding, item, response);
         }
     }
@@ -511,9 +517,11 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
     }
     SET_FIELD(&tree, &result, RollbackResult.changes, changes);
     show_consequences(exchange, &tree, &result);
-    if (exchange->is_dry_run) {
-        show_breakage(rollback, &tree, &result);
+    if (exchange->is_dry_run || rollback->breakage != NULL) {
+        show_breakage(exchange, &tree, &result);
         show_unchecked(exchange, plan, &tree, &result);
+    }
+    if (exchange->is_dry_run) {
         show_coverage(exchange, &tree, &result);
         if (rollback->deletes_data) {
             SET_FIELD(&tree, &result, RollbackResult.deleteData, doc_bool(true));
@@ -644,6 +652,37 @@ void exchange_rollback_fail_data_loss(struct exchange *exchange)
         "(deleteData in the API):%.*s%s%s",
         TEXT_OF(buffer_bytes(&lines)), visible > LOSSES_NAMED ? "\nand more: see a dry run" : "",
         visible < plan->data_losses ? "\n" HIDDEN_LOSS : "");
+}
+
+void exchange_rollback_fail_breakage(struct exchange *exchange)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+    AUTO(buffer_deinit) struct buffer lines = {.size_max = TEXT_MAX};
+    enum err err = ERR_OK;
+
+    /* This text goes into Events, which more users may read. */
+    if (rollback->options.is_exact) {
+        exchange_reject(exchange, 409, "Conflict",
+            "nothing was changed: the rollback would break what works now; reckon revert "
+            "--dry-run shows what");
+        return;
+    }
+    for (const struct breakage_finding *finding = breakage_findings(rollback->breakage);
+         err == ERR_OK && finding != NULL; finding = finding->next) {
+        struct object_key key;
+
+        if (exchange_rollback_is_blocker(exchange, finding) &&
+            object_key_decode(finding->subject, &key) == ERR_OK) {
+            err = append_line(
+                exchange, &lines, registry_kind_of(rollback->now, &key), &key, finding->why);
+        }
+    }
+    if (exchange_check(exchange, err)) {
+        exchange_reject(exchange, 409, "Conflict",
+            "nothing was changed: the plan would break what works now; to accept that, add "
+            "--allow-breakage (allowBreakage in the API):%.*s",
+            TEXT_OF(buffer_bytes(&lines)));
+    }
 }
 
 void exchange_rollback_fail(struct exchange *exchange, enum err err)

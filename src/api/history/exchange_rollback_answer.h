@@ -23,11 +23,12 @@ struct doc exchange_rollback_show_step(
 bool exchange_rollback_respond_waiting(
     struct exchange *exchange, const struct rollback_step *step, struct bytes why);
 
-/* Respond with 409, listing the refused steps, the parts that cannot be done, or the claims that
- * would lose their data. */
+/* Respond with 409, listing the refused steps, the parts that cannot be done, the claims that would
+ * lose their data, or what would break. */
 void exchange_rollback_fail_partial(struct exchange *exchange);
 void exchange_rollback_fail_refused(struct exchange *exchange);
 void exchange_rollback_fail_data_loss(struct exchange *exchange);
+void exchange_rollback_fail_breakage(struct exchange *exchange);
 
 /* The response for `err`: 413 if it means that the plan has too many objects or bytes. */
 void exchange_rollback_fail(struct exchange *exchange, enum err err);

@@ -128,7 +128,7 @@ struct exchange_rollback {
     struct rollback_simulation *simulation;
     uint64_t simulated_ns; /* Time spent on the simulation. */
     struct memory_account simulated;
-    struct breakage *breakage; /* What a dry run would break; it points into `simulation`. */
+    struct breakage *breakage; /* What the plan would break; it points into `simulation`. */
     size_t held; /* Bytes of the memory budget for the plan, its command and its response. */
 };
 

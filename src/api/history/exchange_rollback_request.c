@@ -172,7 +172,6 @@ static bool read_sequence(struct exchange *exchange, const struct doc *request)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
 
-    rollback->request = *request;
     if (!HAS(request, RollbackRequest.progress)) {
         rollback->options.recreates = GET_BOOL(request, RollbackRequest.sequence) &&
                                       !view_is_mirror(exchange->shared->window.view);
@@ -225,6 +224,7 @@ bool exchange_rollback_read_request(struct exchange *exchange)
         !exchange_rollback_read_filter(exchange, &request)) {
         return false;
     }
+    rollback->request = request;
     exchange->is_dry_run =
         url_has_parameter(&exchange->url, "dryRun") || GET_BOOL(&request, RollbackRequest.dryRun);
     rollback->plan_id = GET_TEXT(&request, RollbackRequest.plan);

@@ -278,9 +278,14 @@ bool exchange_rollback_check_progress(struct exchange *exchange)
     }
     step = rollback_progress_find_unplanned(&rollback->progress, &rollback->plan);
     if (step == NULL) {
-        return rollback_progress_covers_losses(&rollback->progress, &rollback->plan) ||
+        const bool loses_more =
+            !rollback_progress_covers_losses(&rollback->progress, &rollback->plan);
+
+        return (!loses_more &&
+                   rollback_progress_covers_deletions(&rollback->progress, &rollback->plan)) ||
                exchange_reject(exchange, 409, "Conflict",
-                   "the rest would now destroy data that the plan did not list: see a dry run");
+                   "the rest would now %s that the plan did not list: see a dry run",
+                   loses_more ? "destroy data" : "delete objects");
     }
     return exchange_reject(exchange, 409, "Conflict", "%s/%.*s has changed since the plan was made",
         step->kind->singular, TEXT_OF(step->key.name));

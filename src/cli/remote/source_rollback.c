@@ -542,6 +542,11 @@ static enum err check_plan(struct source *source, const struct arguments *argume
         return error_set(
             error, ERR_INVALID, "the plan would destroy data; to confirm, use --delete-data");
     }
+    if (GET_INT(plan, RollbackResult.breaks) > 0 && !arguments->allow_breakage &&
+        !arguments->dry_run) {
+        return error_set(error, ERR_INVALID,
+            "the plan would break what works now; to accept that, add --allow-breakage");
+    }
     if (env_posix_create(&source->env) != ERR_OK) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }

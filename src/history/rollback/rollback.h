@@ -245,6 +245,13 @@ struct object_key rollback_scope_key(const struct rollback_scope *scope);
 MUST_USE enum err rollback_plan_id(
     struct rollback *rollback, uint64_t revision, struct bytes *out_name);
 
+/* Make `*id` cover the objects of `now` that the plan deletes or stops indirectly, or a fact about
+ * the object with an encoded key. ERR_NO_MEMORY. */
+MUST_USE enum err rollback_plan_id_add_removals(
+    struct bytes *id, struct rollback *rollback, const struct view *now);
+MUST_USE enum err rollback_plan_id_add(
+    struct bytes *id, struct bytes key, struct bytes fact, struct arena *arena);
+
 /* "restore", "undelete" and so on. */
 const char *rollback_verb_name(enum rollback_verb verb);
 

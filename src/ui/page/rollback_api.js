@@ -92,7 +92,7 @@ async function commitEntry(body, signal, onwaiting) {
 // later entry fails: {entries, revision, partial, surprises, workloads, lacksWorkloads}.
 export async function commit(request, plan, result, signal, onprogress) {
   let body = {
-    ...request, sequence: true, plan: plan.plan, partial: Boolean(plan.partial), deleteData: plan.dataLoss > 0,
+    ...request, sequence: true, plan: plan.plan, partial: Boolean(plan.partial), deleteData: plan.dataLoss > 0, allowBreakage: plan.breaks > 0,
     to: request.to && String(plan.to), // A relative time moves on.
   };
 
@@ -176,6 +176,7 @@ export function sourceCommand(request, plan) {
   return ["reckon", scopeWords(request, plan),
     exclude.map((one) => ["--exclude", one]), excludeAuthors.map((one) => ["--exclude-author", one]), selector && ["-l", selector],
     keepNew && "--keep-new", replace && !request.onlyGone && "--replace", restart === false && "--no-restart",
-    plan.partial && "--partial", plan.dataLoss > 0 && "--delete-data", "--plan", plan.plan, "--apply-to", "SOURCE_KUBECONFIG",
+    plan.partial && "--partial", plan.dataLoss > 0 && "--delete-data", plan.breaks > 0 && "--allow-breakage",
+    "--plan", plan.plan, "--apply-to", "SOURCE_KUBECONFIG",
   ].flat(Infinity).filter(Boolean).map((word) => shellWord(String(word))).join(" ");
 }

@@ -164,7 +164,7 @@ class RollbackDialog {
   }
 
   offer(request, plan) {
-    const { changes, dataLoss, mirror, partial, refusal, refused } = plan;
+    const { breaks, changes, dataLoss, mirror, partial, refusal, refused } = plan;
 
     if (refusal || refused > 0 || changes.length === 0) {
       this.enter("viewing", refusal || refused > 0 ? "This plan cannot be applied" : "Nothing to do", [drawPlan(plan),
@@ -182,6 +182,7 @@ class RollbackDialog {
       partial && question("partial", "The result is partial. Apply the rest anyway."),
       swapped && question("swap", `Delete the newer namespace ${swapped.name}, with everything in it.`),
       dataLoss > 0 && question("deleteData", `Destroy the data of ${count(dataLoss, "claim")}. Unless the plan says that it stays in the trash, this cannot be undone.`),
+      breaks > 0 && question("allowBreakage", "This breaks what works now. Apply it anyway."),
       mirror && command,
     ]);
 

@@ -123,6 +123,7 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
         {FIELD(RollbackRequest.keepNew), arguments->keep_new},
         {FIELD(RollbackRequest.replace), arguments->replace || only_gone},
         {FIELD(RollbackRequest.deleteData), arguments->delete_data},
+        {FIELD(RollbackRequest.allowBreakage), arguments->allow_breakage},
         {FIELD(RollbackRequest.partial), arguments->partial},
         {FIELD(RollbackRequest.onlyGone), only_gone},
     };
@@ -240,6 +241,9 @@ static void print_outcome(struct rollback *rollback, const struct doc *answer)
             "Dry run: this plan DESTROYS DATA (%lld claim%s). To apply it anyway: ", losses,
             losses == 1 ? "" : "s");
         print_command(rollback, label, answer);
+    } else if (GET_INT(answer, RollbackResult.breaks) > 0) {
+        print_command(
+            rollback, "Dry run: this plan BREAKS what works now. To apply it anyway: ", answer);
     } else {
         print_command(rollback, "Dry run: nothing was changed. To apply this plan: ", answer);
     }
@@ -352,7 +356,10 @@ static bool is_guarded(const struct rollback *rollback)
 static struct bytes find_critical(struct rollback *rollback, const struct doc *plan)
 {
     return GET_INT(plan, RollbackResult.refused) > 0 ||
-                   (GET_INT(plan, RollbackResult.dataLoss) > 0 && !rollback->arguments->delete_data)
+                   (GET_INT(plan, RollbackResult.dataLoss) > 0 &&
+                       !rollback->arguments->delete_data) ||
+                   (GET_INT(plan, RollbackResult.breaks) > 0 &&
+                       !rollback->arguments->allow_breakage)
                ? bytes_of(NULL, 0)
                : plan_deletions_critical(plan, rollback->arguments, &rollback->arena);
 }

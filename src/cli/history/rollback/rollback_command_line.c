@@ -54,6 +54,8 @@ struct bytes rollback_command_line(const char *name, const struct arguments *arg
         {" --wait", arguments->wait},
         {" --no-wait", arguments->no_wait},
         {" --delete-data", GET_INT(answer, RollbackResult.dataLoss) > 0},
+        {" --allow-breakage",
+            arguments->allow_breakage || GET_INT(answer, RollbackResult.breaks) > 0},
     };
     struct bytes text = text_format(arena, "reckon %s", name);
 

@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "history/diff/diff.h"
 #include "history/rollback/rollback_impl.h"
+#include "schema/builtin.h"
 
 enum {
     ID_SIZE = 8,
@@ -80,6 +81,11 @@ static struct item item_of_loss(const struct rollback_consequence *loss)
 {
     return item_of(
         &loss->key, loss->effect == ROLLBACK_DELETES_DATA ? "delete" : "reuse", loss->volume);
+}
+
+static struct item item_of_deletion(const struct rollback_consequence *line)
+{
+    return item_of(&line->key, "collect", bytes_of(NULL, 0));
 }
 
 static bool has_volume(const struct rollback_step *step)
@@ -344,6 +350,11 @@ enum err rollback_progress_predict(struct rollback_progress *progress, const str
     for (uint32_t i = 0; err == ERR_OK && i < entry->consequences_count; i++) {
         if (rollback_loses_data(entry->consequences[i].effect)) {
             err = append(progress, item_of_loss(&entry->consequences[i]));
+        } else if (entry->consequences[i].effect == ROLLBACK_COLLECTS) {
+            struct item item = item_of_deletion(&entry->consequences[i]);
+
+            item.flags = KEPT; /* rollback_plan_id_add_removals() has it. */
+            err = append(progress, item);
         }
     }
     sort(progress);
@@ -405,6 +416,71 @@ bool rollback_progress_covers_losses(
         }
     }
     return true;
+}
+
+bool rollback_progress_covers_deletions(
+    const struct rollback_progress *progress, const struct rollback *entry)
+{
+    for (uint32_t i = 0; i < entry->consequences_count; i++) {
+        const struct rollback_consequence *line = &entry->consequences[i];
+        const struct range own = find(progress, item_of_object(&line->key));
+
+        if (line->effect == ROLLBACK_COLLECTS &&
+            find(progress, item_of_deletion(line)).count == 0 &&
+            (own.count == 0 || (own.items[0].flags & STEP) == 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether the object is in the namespace, or of the CRD, that `step` deletes. */
+static bool is_content(const struct rollback_step *step, const struct object_key *key)
+{
+    struct bytes group = step->key.name, plural = {0};
+
+    if (step->kind->builtin == KIND_NAMESPACE) {
+        return bytes_are_equal(key->namespace, step->key.name);
+    }
+    return text_next(&group, '.', &plural) && bytes_are_equal(key->resource, plural) &&
+           bytes_are_equal(key->group, group);
+}
+
+static bool deletes_contents(const struct rollback_step *step)
+{
+    return (step->verb == ROLLBACK_DELETE || step->verb == ROLLBACK_REPLACE) &&
+           (step->kind->builtin == KIND_NAMESPACE ||
+               step->kind->builtin == KIND_CUSTOM_RESOURCE_DEFINITION);
+}
+
+bool rollback_progress_has_unseen_content(
+    const struct rollback *entry, const struct view *seen, const struct view *latest)
+{
+    struct object_map_cursor cursor;
+    const struct object *object;
+    uint32_t first = 0;
+
+    while (first < entry->count && !deletes_contents(&entry->steps[first])) {
+        first++;
+    }
+    object_map_seek(&cursor, view_map(latest), bytes_of(NULL, 0));
+    while (first < entry->count && (object = object_map_next(&cursor)) != NULL) {
+        struct object_owner owner;
+        struct object_key key;
+
+        if (object_created_revision(object) <= view_stat(seen)->revision ||
+            object_peek_controller(object, &owner) ||
+            object_key_decode(object_key_encoded(object), &key) != ERR_OK ||
+            text_is(key.resource, "events")) {
+            continue;
+        }
+        for (uint32_t i = first; i < entry->count; i++) {
+            if (deletes_contents(&entry->steps[i]) && is_content(&entry->steps[i], &key)) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 /* Whether the user must see the line. A `keep` line in place of a step becomes a difference. */

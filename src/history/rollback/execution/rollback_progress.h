@@ -11,7 +11,7 @@
  *
  * Owner    the caller's storage. A zeroed struct is an empty prediction.
  * Thread   any: pure functions.
- * Limit    ROLLBACK_PROGRESS_ITEMS_MAX steps and data losses.
+ * Limit    ROLLBACK_PROGRESS_ITEMS_MAX steps, deletions and data losses.
  */
 #ifndef HISTORY_ROLLBACK_EXECUTION_ROLLBACK_PROGRESS_H
 #define HISTORY_ROLLBACK_EXECUTION_ROLLBACK_PROGRESS_H
@@ -56,6 +56,15 @@ const struct rollback_step *rollback_progress_find_premature(
 /* Whether all data losses of `entry` were predicted. */
 bool rollback_progress_covers_losses(
     const struct rollback_progress *progress, const struct rollback *entry);
+
+/* The same for the objects that controllers would delete after `entry`. */
+bool rollback_progress_covers_deletions(
+    const struct rollback_progress *progress, const struct rollback *entry);
+
+/* Whether a namespace or CRD that `entry` deletes has an object in `latest` that is newer than the
+ * state `seen`. Events and objects with a controller do not count. */
+bool rollback_progress_has_unseen_content(
+    const struct rollback *entry, const struct view *seen, const struct view *latest);
 
 /* Mark the steps of a committed entry as done, and remove its `keep` lines that are not new. Only
  * the last entry has ROLLBACK_DIFFERS lines afterwards. */

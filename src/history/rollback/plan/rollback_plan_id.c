@@ -6,6 +6,7 @@
 #include "base/sha256.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "schema/places.h"
 
 enum { NAME_SIZE = 4, STEP_TEXT_MAX = 32 << 20 };
 
@@ -83,4 +84,62 @@ enum err rollback_plan_id(struct rollback *rollback, uint64_t revision, struct b
     text_write_hex(bytes_of(hash, NAME_SIZE), digits);
     *out_name = text_format(arena, "%llu-%s", (unsigned long long)revision, digits);
     return out_name->size > 0 ? ERR_OK : ERR_NO_MEMORY;
+}
+
+static struct bytes copy_key(struct tree *tree, const struct object_key *key)
+{
+    struct object_key_bytes encoded;
+    struct doc copy = doc_null();
+
+    if (object_key_encode(key, &encoded) == ERR_OK) {
+        copy = tree_copy_text(tree, object_key_bytes_of(&encoded));
+    }
+    return copy.type == DOC_STRING ? doc_bytes(&copy) : bytes_of(NULL, 0);
+}
+
+/* Each object counts once, and not at all if it has a step. Otherwise the ID would change as pods
+ * come and go. */
+enum err rollback_plan_id_add_removals(
+    struct bytes *id, struct rollback *rollback, const struct view *now)
+{
+    struct tree *tree = &rollback->tree;
+    struct places keys = places_make(tree, rollback->count + rollback->consequences_count);
+
+    for (uint32_t i = 0; i < rollback->consequences_count; i++) {
+        const struct rollback_consequence *line = &rollback->consequences[i];
+
+        if ((line->effect == ROLLBACK_COLLECTS || line->effect == ROLLBACK_DELETES_PODS) &&
+            view_get(now, &line->key) != NULL) {
+            places_add(&keys, copy_key(tree, &line->key), 1);
+        }
+    }
+    for (uint32_t i = 0; keys.count > 0 && i < rollback->count; i++) {
+        places_add(&keys, copy_key(tree, &rollback->steps[i].key), 0);
+    }
+    TRY(tree->err);
+    (void)places_first(&keys, *id); /* Sorts them. */
+    for (uint32_t i = 0; i < keys.count; i++) {
+        const struct place *item = &keys.items[i];
+
+        if (item->at == 1 && (i == 0 || !bytes_are_equal(item->key, item[-1].key))) {
+            TRY(rollback_plan_id_add(id, item->key,
+                bytes_of(object_uid(object_map_get(view_map(now), item->key)), OBJECT_UID_SIZE),
+                tree->arena));
+        }
+    }
+    return ERR_OK;
+}
+
+enum err rollback_plan_id_add(
+    struct bytes *id, struct bytes key, struct bytes fact, struct arena *arena)
+{
+    struct bytes parts[] = {*id, key, fact}, revision = {0};
+    char digits[2 * NAME_SIZE + 1] = "";
+    uint8_t hash[SHA256_SIZE];
+
+    (void)text_next(&parts[0], '-', &revision);
+    sha256_of_parts(parts, sizeof parts / sizeof parts[0], hash);
+    text_write_hex(bytes_of(hash, NAME_SIZE), digits);
+    *id = text_format(arena, "%.*s-%s", TEXT_OF(revision), digits);
+    return id->size > 0 ? ERR_OK : ERR_NO_MEMORY;
 }

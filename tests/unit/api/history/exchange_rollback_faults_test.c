@@ -170,7 +170,7 @@ TEST_WITH(the_typed_command_is_recorded, setup, teardown)
     assert_string_equal(fault.command, "reckon revert");
 }
 
-TEST_WITH(a_preview_reads_how_a_lost_permission_was_used, setup, teardown)
+TEST_WITH(a_plan_reads_how_a_lost_permission_was_used, setup, teardown)
 {
     rollback_rig_create(
         "roles/r", "rules: [{apiGroups: [''], resources: [pods], verbs: [create]}]");
@@ -180,6 +180,8 @@ TEST_WITH(a_preview_reads_how_a_lost_permission_was_used, setup, teardown)
     rollback_rig_ask(DRY_RUN, 200);
     fault.usage_result = ERR_IO;
     rollback_rig_ask(DRY_RUN, 500);
+    rollback_rig_ask(SHOP, 500);
+    fault.usage_result = ERR_GONE;
     rollback_rig_ask(SHOP, 200);
 }
 

@@ -76,14 +76,15 @@ static bool finds_breakage(const char *members)
     return rollback_rig_says("\"breakage\":[{");
 }
 
-TEST_WITH(only_the_dry_run_of_a_valid_plan_checks_for_breakage, setup, rollback_rig_teardown)
+TEST_WITH(only_a_valid_plan_is_checked_for_breakage, setup, rollback_rig_teardown)
 {
     rollback_rig_create("pods/p",
         "spec: {containers: [{name: c, image: i, envFrom: [{configMapRef: {name: c}}]}]}");
     rollback_rig_mark();
     rollback_rig_create("configmaps/c", "");
     assert_true(finds_breakage(SHOP ",\"dryRun\":true"));
-    assert_false(finds_breakage(SHOP));
+    assert_true(finds_breakage(SHOP));
+    assert_true(rollback_rig_says("\"when\":\"restart\"")); /* That is no reason to refuse it. */
     rollback_rig_create("configmaps/c", "");
     rollback_rig_patch("configmaps/b", "{\"immutable\":true}");
     assert_false(finds_breakage(SHOP ",\"dryRun\":true"));
