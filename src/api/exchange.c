@@ -145,14 +145,6 @@ static bool is_proxied_options(const struct exchange *exchange)
            strcmp(subresource->name, "proxy") == 0;
 }
 
-static uint64_t asked_revision(const struct exchange *exchange)
-{
-    uint64_t revision;
-
-    return text_read_uint(url_parameter(&exchange->url, "resourceVersion"), &revision) ? revision
-                                                                                       : 0;
-}
-
 /* The room for headers would be a third of what a request holds for as long as it watches. */
 static void trim_head(struct exchange *exchange)
 {
@@ -166,13 +158,7 @@ static void trim_head(struct exchange *exchange)
 static void start_watch(struct exchange *exchange)
 {
     trim_head(exchange);
-    past_access_settle(exchange, asked_revision(exchange));
     exchange_watch(exchange);
-}
-
-static void prepare_watch(struct exchange *exchange)
-{
-    past_access_prepare(exchange, asked_revision(exchange), start_watch);
 }
 
 static void dispatch_verb(struct exchange *exchange)
@@ -180,7 +166,7 @@ static void dispatch_verb(struct exchange *exchange)
     static const exchange_step_fn verbs[] = {
         [ROUTE_GET] = exchange_get,
         [ROUTE_LIST] = exchange_list,
-        [ROUTE_WATCH] = prepare_watch,
+        [ROUTE_WATCH] = start_watch,
         [ROUTE_CREATE] = exchange_create_object,
         [ROUTE_UPDATE] = exchange_update_object,
         [ROUTE_PATCH] = exchange_patch_object,

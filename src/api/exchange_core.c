@@ -35,7 +35,6 @@ void exchange_release(struct exchange *exchange)
         exchange->past.back.on_released(exchange);
     }
     free(exchange->past.read);
-    past_access_forget(exchange);
     buffer_deinit(&exchange->errand.body);
     buffer_deinit(&exchange->errand.reply.body);
     buffer_deinit(&exchange->errand.reply.headers);

@@ -403,8 +403,8 @@ static void on_newest_read(struct exchange *exchange)
     }
     if (!exchange->past.is_asked &&
         ((is_continued && wanted != CONTINUE_TOKEN_NEWEST) || list->is_exact)) {
-        bool is_allowed = past_access_allows(exchange, wanted, NULL) &&
-                          past_access_list_reaches(exchange, wanted);
+        bool is_allowed =
+            past_access_allows(exchange, wanted, NULL) && past_access_reaches(exchange, wanted);
         if (!is_allowed && !is_continued) {
             exchange_fail(exchange, failure_make(&exchange->arena, 410, "Expired",
                                         "The resourceVersion for the provided list is too old."));
@@ -451,5 +451,5 @@ void exchange_list(struct exchange *exchange)
         exchange->past.when = (struct when){
             .revision = list->token.after.size > 0 ? list->token.revision : list->revision};
     }
-    past_access_prepare(exchange, list->is_exact ? list->revision : 0, read_newest);
+    read_newest(exchange);
 }

@@ -62,10 +62,9 @@ static enum err write_snapshot(struct exchange *exchange, struct buffer *out)
 
 static void answer_fork(struct exchange *exchange)
 {
-    const struct rbac_action action = exchange_action(exchange);
     enum err err;
 
-    if (!past_access_reaches(exchange, &action, exchange_past_result(exchange)->revision)) {
+    if (!past_access_reaches(exchange, exchange_past_result(exchange)->revision)) {
         past_access_refuse(exchange);
         return;
     }
@@ -124,5 +123,5 @@ void exchange_fork(struct exchange *exchange)
     /* Mark this as a point-in-time read, so that expired history gets the same error messages. */
     exchange->past.is_asked = true;
     exchange->forking = choice;
-    past_access_read_past(exchange, answer_fork);
+    exchange_read_past(exchange, answer_fork);
 }

@@ -35,8 +35,6 @@ struct exchange_past {
     struct exchange_past_read *read;       /* Owned; NULL before the first read of the past. */
     const struct history_request *request; /* The parameters of a request below /record/. */
     const struct core_inquiry *inquiry;    /* The query passed to exchange_run_query(). */
-    struct role_edits *role_edits;         /* Owned; may be NULL (past_access.h). */
-    uint64_t proven_revision;              /* See past_access_settle(); 0: none. */
     struct exchange_back back;
 };
 

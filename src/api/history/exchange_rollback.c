@@ -609,7 +609,7 @@ void exchange_rollback_start(struct exchange *exchange)
     if (exchange_rollback_check_client(exchange)) {
         exchange->past.is_asked = true;
         exchange->past.when = exchange->past.back.rollback->to;
-        past_access_read_past(exchange, on_target_read);
+        exchange_read_past(exchange, on_target_read);
     }
 }
 

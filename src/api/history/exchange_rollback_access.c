@@ -324,8 +324,7 @@ bool exchange_rollback_authorize_steps(struct exchange *exchange)
                 "single objects instead",
                 TEXT_OF(exchange->actor.user));
         }
-        if (!past_access_reaches(
-                exchange, &action, view_stat(exchange->past.back.then)->revision)) {
+        if (!past_access_reaches(exchange, view_stat(exchange->past.back.then)->revision)) {
             past_access_refuse(exchange);
             return false;
         }

@@ -98,16 +98,12 @@ static struct bytes describe_size(
 /* Authors are history, which needs the role reckon:past. */
 static struct bytes describe(struct choice *choice, const struct rollback_deleted_version *version)
 {
-    const struct rbac_action get = {.verb = bytes_of_string("get"),
-        .resource = bytes_of_string(choice->scope->kind->plural),
-        .namespace = choice->scope->namespace,
-        .name = choice->scope->name};
     const struct rbac_action history = {
         .verb = bytes_of_string("get"), .path = bytes_of_string("/record/history")};
     const bool has_user = version->user[0] != '\0' && exchange_may(choice->exchange, &history);
     char time[TIMESTAMP_SIZE + 1];
 
-    if (!past_access_reaches(choice->exchange, &get, version->revision)) {
+    if (!past_access_reaches(choice->exchange, version->revision)) {
         return bytes_of_string("an earlier one, which only the ClusterRole reckon:past shows");
     }
     timestamp_write(version->time_ms, time);

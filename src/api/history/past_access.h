@@ -7,7 +7,7 @@
  *   creation; older states require the permission in all namespaces. /at, exact and continued
  *   lists, watches from a revision and the history queries ask past_access_min_revision().
  * - Lists, watches, rollbacks and forks do not need the role reckon:past. Without it they reach
- *   back five minutes, as on Kubernetes, or as far as the user is known to have had the permission.
+ *   back five minutes, as on Kubernetes. A watch that has missed nothing resumes at any revision.
  *
  * Thread   the API I/O thread.
  */
@@ -16,21 +16,6 @@
 
 #include "api/exchange_impl.h"
 
-#define PAST_ACCESS_RBAC "rbac.authorization.k8s.io"
-
-struct rbac_action;
-
-/* The edits of today's roles and bindings, which show whether a permission has outlasted them. */
-struct role_edits {
-    struct core_catchup page;
-    struct exchange *exchange;
-    exchange_step_fn on_step;
-    uint64_t after, to;         /* All edits between these revisions are known. */
-    struct change_list changes; /* Without `after`, unless it is a creation. */
-    size_t size;
-    unsigned pages;
-};
-
 /* The oldest revision at which the user may read objects of `kind` in `namespace` (empty for all)
  * with `verb`. The caller has checked that the user may do so now. `then` is the state to be read,
  * or NULL for a range of revisions. It is used to recognize a namespace that was deleted and
@@ -38,33 +23,11 @@ struct role_edits {
 uint64_t past_access_min_revision(struct exchange *exchange, const struct schema_kind *kind,
     const char *verb, struct bytes namespace, const struct view *then);
 
-/* Read from the log what the second restriction needs for `revision`, and continue with `on_step`.
- * Otherwise each edit of a role or binding counts as the start of the permission. */
-void past_access_prepare(struct exchange *exchange, uint64_t revision, exchange_step_fn on_step);
-
-/* exchange_read_past(), and then the same for the revision that was read. */
-void past_access_read_past(struct exchange *exchange, exchange_step_fn on_step);
-
-/* Whether those two have anything to read. */
-bool past_access_needs_edits(struct exchange *exchange, uint64_t revision);
-
-/* Free what they have read. */
-void past_access_forget(struct exchange *exchange);
-
-/* Keep only whether that has proven the request's own permission, because a watch lasts long. */
-void past_access_settle(struct exchange *exchange, uint64_t revision);
-
-/* Whether the state at `revision` passes the second restriction, for a user who may do `action`
- * now. */
-bool past_access_reaches(
-    struct exchange *exchange, const struct rbac_action *action, uint64_t revision);
+/* Whether the state at `revision` passes the second restriction. */
+bool past_access_reaches(struct exchange *exchange, uint64_t revision);
 
 /* Answer 403, after that has returned false. */
 void past_access_refuse(struct exchange *exchange);
-
-/* Like past_access_reaches(), for the request's own list or watch. For Secrets, only the five
- * minutes count. */
-bool past_access_list_reaches(struct exchange *exchange, uint64_t revision);
 
 /* A watch may resume at any revision, but must end before a change that this is true of. Ask before
  * applying its label selector, which could otherwise probe for old labels. */

@@ -82,7 +82,7 @@ TEST_WITH(old_secrets_need_the_history_permission, setup, teardown)
     expect("secrets", then, true);
     api_rig_run_for(&rig, MINUTE_MS);
     expect("secrets", then, false);
-    expect("configmaps", then, true); /* She had access then. */
+    expect("secrets", state_stat(rig.state).revision, true);
     create(RBAC "clusterrolebindings", BINDING("reckon:past"));
     expect("secrets", then, true);
 }

@@ -65,116 +65,19 @@ ACCESS_TEST(a_newcomer_reads_back_five_minutes)
     expect_password(ANN, true);
 }
 
-ACCESS_TEST(a_controller_resumes_from_any_time_at_which_it_had_access)
+/* Whoever may act as an account could otherwise use its past. */
+ACCESS_TEST(an_old_permission_reaches_no_further)
 {
     rollback_rig_create("serviceaccounts/bot", "");
     bind_group("system:serviceaccounts:shop");
     (void)grant_everywhere(READ);
     remove_password();
+    expect_password(BOT, true);
     wait_five_minutes();
-    expect_password(BOT, true);
-    restart();
-    expect_password(BOT, true);
-    expect_password(ANN, true);
-}
-
-ACCESS_TEST(an_old_binding_gives_a_new_service_account_no_past)
-{
-    (void)grant_to("system:serviceaccount:shop:bot", false, READ);
-    remove_password();
-    rollback_rig_create("serviceaccounts/bot", "");
+    expect_password(BOT, false);
+    expect_password(ANN, false);
     restart();
     expect_password(BOT, false);
-}
-
-ACCESS_TEST(an_old_binding_of_a_group_gives_its_members_no_past)
-{
-    bind_group("staff");
-    remove_password();
-    restart();
-    expect_password(ANN, false);
-}
-
-ACCESS_TEST(a_subject_that_was_added_later_has_no_past)
-{
-    const char *binding = grant_to("bob", false, READ);
-
-    remove_password();
-    rollback_rig_patch(binding, "{\"subjects\":[{\"kind\":\"User\",\"name\":\"ann\"}]}");
-    restart();
-    expect_password(ANN, false);
-}
-
-#define SUBJECTS(list) "{\"subjects\":[" list "]}"
-#define USER(name) "{\"kind\":\"User\",\"name\":\"" name "\"}"
-#define RULES(verbs)                                                                               \
-    "{\"rules\":[{\"apiGroups\":[\"\"],\"resources\":[\"configmaps\"],\"verbs\":[" verbs "]}]}"
-
-ACCESS_TEST(an_edit_ends_the_past_only_if_it_takes_the_access_away)
-{
-    rollback_rig_create("serviceaccounts/bot", "");
-    rollback_rig_create("roles/r", "rules: [" READ "]");
-    rollback_rig_create("rolebindings/r",
-        "roleRef: {kind: Role, name: r}, subjects: [{kind: User, name: ann}, "
-        "{kind: ServiceAccount, name: bot}]");
-    remove_password();
-    rollback_rig_patch(
-        "rolebindings/r", SUBJECTS(USER("bob") ",{\"kind\":\"ServiceAccount\",\"name\":\"bot\"}"));
-    rollback_rig_patch("rolebindings/r",
-        SUBJECTS(USER("ann") ",{\"kind\":\"Group\",\"name\":\"system:serviceaccounts\"}"));
-    rollback_rig_patch("roles/r", RULES("\"list\",\"watch\",\"delete\""));
-    restart();
-    expect_password(BOT, true);
-    expect_password(ANN, false);
-    rollback_rig_patch("roles/r", RULES("\"get\""));
-    rollback_rig_patch("roles/r", RULES("\"list\",\"watch\""));
-    expect_password(BOT, false);
-}
-
-ACCESS_TEST(a_rule_that_was_added_later_gives_no_past)
-{
-    (void)grant_in_shop(RULE("list, watch", "pods"));
-    rollback_rig_create("rolebindings/early",
-        "roleRef: {kind: Role, name: late}, subjects: [{kind: User, name: ann}]");
-    remove_password();
-    rollback_rig_create("roles/late", "rules: [" READ "]");
-    restart();
-    expect_password(ANN, false);
-}
-
-/* Like `view`. The rig has no controller that copies the rules of the parts into it. */
-static void bind_aggregated_role(const char *copied_rules)
-{
-    rollback_rig_create("clusterroles/whole",
-        FORMAT("aggregationRule: {clusterRoleSelectors: [{matchLabels: {part: of-whole}}]}, "
-               "rules: [%s]",
-            copied_rules));
-    rollback_rig_create("rolebindings/whole",
-        "roleRef: {kind: ClusterRole, name: whole}, subjects: [{kind: User, name: ann}]");
-}
-
-static void add_part(void)
-{
-    request(ADMIN, "POST", RBAC "/clusterroles",
-        "{metadata: {name: part, labels: {part: of-whole}}, rules: [" READ "]}", 201);
-}
-
-ACCESS_TEST(an_aggregated_role_counts_from_its_last_change)
-{
-    add_part();
-    bind_aggregated_role(READ);
-    remove_password();
-    restart();
-    expect_password(ANN, true);
-}
-
-ACCESS_TEST(a_part_that_was_added_later_gives_no_past)
-{
-    bind_aggregated_role("");
-    remove_password();
-    add_part();
-    restart();
-    get(ANN, SHOP "/configmaps", 200);
     expect_password(ANN, false);
 }
 
@@ -206,24 +109,20 @@ ACCESS_TEST(a_watch_is_checked_again_where_the_log_ends_and_the_cache_begins)
     assert_says("canary", false);
 }
 
-ACCESS_TEST(a_node_resumes_what_it_may_always_read)
+ACCESS_TEST(a_node_resumes_only_if_it_has_missed_nothing)
 {
     const char *own = "/api/v1/pods?fieldSelector=spec.nodeName=m&";
 
     rollback_rig_create("nodes/m", "");
     then = state_stat(rollback_rig.api.state).revision;
     rollback_rig_create("configmaps/used", "");
-    rollback_rig_create("networkpolicies/any", "spec: {podSelector: {}}");
     rollback_rig_create("pods/p", "spec: {nodeName: m, automountServiceAccountToken: false, "
                                   "containers: [{name: c, image: i}], volumes: [{name: v, "
                                   "configMap: {name: used}}]}");
     restart();
-    expect_watch(NODE, own, true);
-    assert_says("ADDED", true);
-    expect_watch(NODE, "/api/v1/pods?", false);
+    expect_watch(NODE, own, false);
     expect_watch(NODE, SHOP "/configmaps?fieldSelector=metadata.name=used&", false);
-    then--;
-    expect_watch(NODE, "/api/v1/nodes?fieldSelector=metadata.name=m&", false);
+    expect_watch(NODE, "/api/v1/nodes?fieldSelector=metadata.name=m&", true);
 }
 
 ACCESS_TEST(what_a_server_applies_late_is_not_recent)
@@ -259,19 +158,13 @@ static void expect_rollback_and_fork(const char *user, unsigned code)
     get(FORMAT("Impersonate-User: %s\r\n", user), FORMAT("/record/fork?at=%llu", then), code);
 }
 
-ACCESS_TEST(rollbacks_and_forks_do_not_reach_before_the_permission)
+ACCESS_TEST(rollbacks_and_forks_reach_back_five_minutes)
 {
-    const char *rules = RULE("get, create", "configmaps") "," PATH_RULE("/record/*");
-    const char *binding = grant_to("bob", true, rules);
-
+    (void)grant_everywhere(RULE("get, create", "configmaps") "," PATH_RULE("/record/*"));
     remove_password();
-    rollback_rig_patch(binding, SUBJECTS(USER("bob") "," USER("carl")));
-    (void)grant_everywhere(rules);
     expect_rollback_and_fork("ann", 200);
     wait_five_minutes();
     expect_rollback_and_fork("ann", 403);
-    expect_rollback_and_fork("bob", 200);
-    expect_rollback_and_fork("carl", 403);
     (void)grant_everywhere(PATH_RULE("/at/*"));
     expect_rollback_and_fork("ann", 200);
 }
