@@ -32,12 +32,14 @@ struct state *state_create(void)
 struct state *state_copy_view(const struct view *view)
 {
     struct state *state = state_create();
+    struct view_stat stat = *view_stat(view);
     struct object_map map;
     struct index index;
 
     object_map_ref(view_map(view), &map);
     index_ref(view_index(view), &index);
-    state_install(state, &map, &index, view_stat(view));
+    stat.count = map.count; /* A view that adds or hides objects keeps the stat of its source. */
+    state_install(state, &map, &index, &stat);
     return state;
 }
 

@@ -60,6 +60,7 @@ static enum err set_marked_view(struct copy_host *host, const struct view *view)
     static const uint8_t uid[OBJECT_UID_SIZE];
     const struct history_copy *copy = host->options.copy;
     const struct object_key key = copy_marker_key();
+    struct view_stat stat = *view_stat(view);
     struct object_key_bytes encoded;
     char text[PAST_SPAN_TEXT_SIZE];
     struct pack_writer writer;
@@ -80,7 +81,8 @@ static enum err set_marked_view(struct copy_host *host, const struct view *view)
                   .created_revision = 1,
                   .revision = 1,
                   .body = buffer_bytes(&body)})));
-    host->view = view_create(&map, view_index(view), NULL, view_stat(view));
+    stat.count = map.count;
+    host->view = view_create(&map, view_index(view), NULL, &stat);
     return ERR_OK;
 }
 
