@@ -393,6 +393,12 @@ static enum err check_checkpoint(const struct arguments *arguments, struct check
 
     TRY(inclusion_proof_open(
         checking->verifier, buffer_bytes(&checking->proof), arguments->operands[0], &log, error));
+    if (arguments->since != NULL) {
+        return error_set(error, ERR_INVALID,
+            "only a proof can show that one checkpoint extends another: check one that reckon log "
+            "prove --since %s has created",
+            arguments->since);
+    }
     size = snprintf(text, sizeof text, "the log of %.*s had these %" PRIu64 " entries",
         TEXT_OF(log.origin), log.size);
     return buffer_append(out, text, (size_t)size);
@@ -476,9 +482,6 @@ enum exit_code run_log_check(const struct arguments *arguments)
     word_wrap_print(stdout, "", buffer_bytes(&text), WORD_WRAP_TEXT);
     if (checking.proved.entry != 0) {
         print_proved(&checking.proved);
-    } else if (arguments->since != NULL) {
-        word_wrap_format(stderr, "Warning: --since was not checked. Only a proof can show that one "
-                                 "checkpoint extends another.");
     }
     return EXIT_CODE_OK;
 }

@@ -87,6 +87,10 @@ TEST_WITH(a_proof_is_checked_without_the_cluster, set_up, tear_down)
                          path_of("tuesday"), "--key", path_of("key"), NULL),
         EXIT_CODE_DAMAGED);
     assert_non_null(strstr(rig.err, "the proof does not cover"));
+    assert_int_equal(reckon_rig_run(&rig, "log", "check", path_of("tuesday"), "--since",
+                         path_of("monday"), "--key", path_of("key"), NULL),
+        EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err, "only a proof can show"));
 }
 
 #define RUN(...)                                                                                   \
