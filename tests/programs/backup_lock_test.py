@@ -56,13 +56,24 @@ def check_redaction_of_deleted(group, s3):
     expect('"old"' in history and "leaked-" not in history, history)
 
 
+def check_service_without_versions(group, s3):
+    """Such a service, like Garage, does not implement ListObjectVersions."""
+    s3.fault = lambda _, path: "versions=" in path and (
+        501, b"<Error><Code>NotImplemented</Code></Error>")
+    expect("Warning" not in leak_and_redact(group, "unversioned"), "nothing is kept")
+    s3.fault = lambda _, path: None
+
+
 def check_redactions(group, s3):
+    check_service_without_versions(group, s3)
     expect("Warning" not in leak_and_redact(group, "free"), "nothing is kept")
     expect(noncurrent_segments(s3) == 0, "the former versions are deleted")
     expect(s3.ask("PUT", "", LOCK, object_lock="")[0] == 200, "a default retention")
     warning = leak_and_redact(group, "locked", code=1)
     expect(re.search(r"object lock keeps \d+ former versions .* until \d{4}-", warning), warning)
     expect(noncurrent_segments(s3) > 0, "the lock holds")
+    done = group.run(1, "redact", "configmap/locked", "--field", "a", "--yes", check=False)
+    expect(done.returncode == 1 and "object lock keeps" in done.stderr, done)
 
 
 def check_deleted(group, s3):

@@ -68,6 +68,7 @@ struct request {
     const char *name;  /* The object; NULL for the bucket itself. */
     const char *query; /* Sorted and escaped; NULL: none. */
     struct bytes body;
+    bool lists_versions; /* The first page. ERR_UNSUPPORTED: the service has no versioning. */
     bool is_listing;
     const char *range; /* The Range header, or NULL. */
     struct buffer *response;
@@ -325,6 +326,8 @@ static enum err check_status(
         return error_set(error, BACKUP_ERR_ARCHIVED,
             "the object is in an archive storage class; thaw it with aws s3api restore-object. "
             "reckon backup verify lists all such files");
+    } else if (status == 501) {
+        err = request->lists_versions ? ERR_UNSUPPORTED : ERR_IO;
     } else if (status >= 500 || status == 429 || status == 408 ||
                strcmp(response.code, "RequestTimeout") == 0) {
         err = ERR_UNAVAILABLE;
@@ -487,8 +490,11 @@ static enum err list_pages(struct listing *listing, s3_version_fn on_version, st
             snprintf(query + strlen(query), sizeof query - strlen(query), "&versions=");
         }
         TRY(send_request(listing->s3,
-            &(struct request){
-                .method = "GET", .query = query, .is_listing = true, .response = &body},
+            &(struct request){.method = "GET",
+                .query = query,
+                .is_listing = true,
+                .lists_versions = listing->has_versions && i == 0,
+                .response = &body},
             error));
         err = i == PAGES_MAX
                   ? ERR_TOO_MANY
@@ -499,6 +505,18 @@ static enum err list_pages(struct listing *listing, s3_version_fn on_version, st
         }
     }
     return ERR_OK;
+}
+
+/* Sets `has_versions` to false if the service has none, and then lists nothing. */
+static enum err list_versions(
+    struct listing *listing, s3_version_fn on_version, struct error *error)
+{
+    struct error failure = {0};
+    const enum err err = list_pages(listing, on_version, &failure);
+
+    listing->has_versions = err != ERR_UNSUPPORTED;
+    return err == ERR_OK || err == ERR_UNSUPPORTED ? ERR_OK
+                                                   : error_set(error, err, "%s", failure.text);
 }
 
 static enum err note_deleted(struct s3 *s3, const char *name, const char *id)
@@ -551,7 +569,8 @@ static enum err list(
         .data = data};
 
     forget_deleted(s3);
-    return list_pages(&listing, on_version_listed, error);
+    TRY(listing.has_versions ? list_versions(&listing, on_version_listed, error) : ERR_OK);
+    return listing.has_versions ? ERR_OK : list_pages(&listing, on_version_listed, error);
 }
 
 /* -- Erasing versions -------------------------------------------------------------------------- */
@@ -607,7 +626,7 @@ static enum err erase_versions(
         .s3 = s3_of(store), .prefix = key, .has_versions = true, .data = &ids};
 
     snprintf(key, sizeof key, "%s%s", listing.s3->prefix, name);
-    TRY(list_pages(&listing, collect_noncurrent, error));
+    TRY(list_versions(&listing, collect_noncurrent, error));
     for (size_t at = 0; at < ids.size; at += strlen((char *)ids.base + at) + 1) {
         erase_version(listing.s3, name, (char *)ids.base + at, kept);
     }
