@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "api/audit/audit_drain.h"
 #include "api/core_subscriber.h"
 #include "api/fairness/fairness_metrics.h"
 #include "api/webhook/webhook_client_metrics.h"
@@ -57,6 +58,7 @@ struct core {
     struct beacon leader; /* 1 while this server is. */
     struct beacon isolated, unhealthy;
     struct beacon strangers;
+    struct audit_drain audit_drain;
     struct subscriber subscribers[CORE_FRONTS_MAX];
     unsigned subscribers_count;
     struct budget held;
@@ -279,8 +281,14 @@ void core_reset(struct core *core)
 
 void core_erased(struct core *core)
 {
+    beacon_add(&core->audit_drain.erasures, 1);
     core->is_erasing = true;
     core->is_due = true;
+}
+
+struct audit_drain *core_audit_drain(struct core *core)
+{
+    return &core->audit_drain;
 }
 
 bool core_is_newest(const struct core *core, uint64_t revision)

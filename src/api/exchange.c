@@ -691,6 +691,9 @@ void exchange_shared_push(struct exchange_shared *shared, struct feed_batch *bat
     if (is_erasing) {
         feed_window_forget(&shared->window);
     }
+    if (is_erasing && shared->audit != NULL) {
+        audit_tick(shared->audit);
+    }
 }
 
 /* Those that wait for a node, or leave; one that has waited long enough leaves the list. */

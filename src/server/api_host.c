@@ -90,9 +90,9 @@ struct api_host {
     struct state_machine_listener listener;
 };
 
-void api_host_forget(struct api_host *host)
+struct core *api_host_core(const struct api_host *host)
 {
-    core_erased(host->core.core);
+    return host->core.core;
 }
 
 void api_host_lead(struct api_host *host)

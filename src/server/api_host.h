@@ -95,8 +95,8 @@ void api_host_renew(struct api_host *host);
 /* Renew the certificates if the state gives the API other names than they have. */
 void api_host_follow_config(struct api_host *host);
 
-/* Data is erased from the log: drop the recent changes that the API keeps in memory. */
-void api_host_forget(struct api_host *host);
+/* The host's side of the API threads. It lives as long as the host. */
+struct core *api_host_core(const struct api_host *host);
 
 /* This server leads now: make what every cluster has from its beginning, where it is missing. */
 void api_host_lead(struct api_host *host);

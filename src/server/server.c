@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "api/audit/audit_drain.h"
+#include "api/core.h"
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/env_address.h"
@@ -245,7 +247,7 @@ static void on_purge(void *data, const struct purge *purge, uint64_t index)
             server->options.dir);
     }
     if (server->api != NULL) {
-        api_host_forget(server->api);
+        core_erased(api_host_core(server->api));
     }
     on_removed(server);
 }
@@ -254,10 +256,12 @@ static struct erasure_status on_erasure_asked(void *data)
 {
     const struct server *server = data;
     const struct snapshot_writer_host *snapshots = server->record.snapshot_writer;
+    const bool is_drained =
+        server->api == NULL || audit_drain_is_done(core_audit_drain(api_host_core(server->api)));
     struct erasure_status status = purger_status(server->purger);
 
     if (status.state == ERASURE_DONE &&
-        (snapshots == NULL || !snapshot_writer_host_is_redacted(snapshots))) {
+        (snapshots == NULL || !snapshot_writer_host_is_redacted(snapshots) || !is_drained)) {
         status.state = ERASURE_RUNNING;
     }
     return status;

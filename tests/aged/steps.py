@@ -184,11 +184,7 @@ def expect_erased(cluster, values, failure=SystemExit):
 
 
 def redact(cluster, number, value, **options):
-    try:
-        cluster.admin(number, "redact", "--value-stdin", "--yes", text=value, **options)
-    except NotYet as refusal:
-        if "Every server has completed" not in str(refusal):  # The answer to a repetition.
-            raise
+    cluster.admin(number, "redact", "--value-stdin", "--yes", text=value, **options)
     expect_erased(cluster, [value])
 
 

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "api/audit/audit_drain.h"
 #include "base/check.h"
 #include "base/list.h"
 #include "base/map.h"
@@ -68,6 +69,7 @@ struct record {
     struct table *table;
     struct kept_actor kept;
     uint64_t count, first_ms; /* Of its requests. */
+    uint64_t erasures;        /* As in the recorder when it was queued. */
     bool is_loss;
     struct buffer body;
     struct core_write write;
@@ -94,47 +96,13 @@ struct audit {
     struct table tables[AUDIT_CLASSES];
     struct buffer key; /* Scratch space. */
     uint8_t seed[SIPHASH_KEY_SIZE];
-    uint64_t reported_ms; /* The wall time of the last record of overdue requests. */
+    uint64_t reported_ms;       /* The wall time of the last record of overdue requests. */
+    uint64_t erasures, drained; /* Those that it has seen, and reported (audit_drain.h). */
+    size_t records_count, owed; /* All records, and those from before the last erasure. */
     bool is_stopping;
 };
 
 /* -- Keys -------------------------------------------------------------------------------------- */
-
-/* The result is valid until the next call, and empty if there is no memory. */
-static struct bytes make_key(struct audit *audit, const struct bytes *parts, size_t count)
-{
-    size_t size = 0;
-    uint8_t *at;
-
-    for (size_t i = 0; i < count; i++) {
-        CHECK(parts[i].size <= UINT16_MAX);
-        size += sizeof(uint16_t) + parts[i].size;
-    }
-    at = buffer_reserve(&audit->key, size);
-    if (at == NULL) {
-        return bytes_of(NULL, 0);
-    }
-    for (size_t i = 0; i < count; i++) {
-        const uint16_t part_size = (uint16_t)parts[i].size;
-
-        memcpy(at, &part_size, sizeof part_size);
-        at += sizeof part_size;
-        if (part_size > 0) {
-            memcpy(at, parts[i].base, part_size);
-            at += part_size;
-        }
-    }
-    return bytes_of(audit->key.base, size);
-}
-
-static struct bytes next_part(const uint8_t **at)
-{
-    uint16_t size;
-
-    memcpy(&size, *at, sizeof size);
-    *at += sizeof size + size;
-    return bytes_of(*at - size, size);
-}
 
 static struct bytes row_key(struct audit *audit, const struct audit_observation *event)
 {
@@ -144,7 +112,7 @@ static struct bytes row_key(struct audit *audit, const struct audit_observation 
         event->subresource, event->group, event->resource, event->namespace, event->name,
         event->path, event->reason, event->annotations};
 
-    return make_key(audit, parts, sizeof parts / sizeof parts[0]);
+    return audit_key_join(&audit->key, parts, sizeof parts / sizeof parts[0]);
 }
 
 /* The inverse of row_key(). */
@@ -157,13 +125,13 @@ static struct audit_observation read_row(const struct row *row)
     const uint8_t *at = row->key;
     uint16_t numbers[4];
 
-    memcpy(numbers, next_part(&at).base, sizeof numbers);
+    memcpy(numbers, audit_key_next(&at).base, sizeof numbers);
     event.refused = numbers[0];
     event.code = numbers[1];
     event.is_unauthorized = numbers[2];
     event.reads_secrets = numbers[3];
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
-        *texts[i] = next_part(&at);
+        *texts[i] = audit_key_next(&at);
     }
     return event;
 }
@@ -190,7 +158,7 @@ static struct bytes client_key(struct audit *audit, const struct audit_observati
     const struct bytes parts[] = {actor->user, actor->credential, event->credential, actor->source,
         bytes_of(&hash, hash != 0 ? sizeof hash : 0)};
 
-    return make_key(audit, parts, sizeof parts / sizeof parts[0]);
+    return audit_key_join(&audit->key, parts, sizeof parts / sizeof parts[0]);
 }
 
 /* Under impersonation, the actor's credential names the impersonator. */
@@ -198,7 +166,7 @@ static struct bytes account_key(struct audit *audit, const struct audit_observat
 {
     const struct bytes parts[] = {event->actor->credential, event->credential, event->actor->user};
 
-    return make_key(audit, parts, event->actor->credential.size > 0 ? 2 : 3);
+    return audit_key_join(&audit->key, parts, event->actor->credential.size > 0 ? 2 : 3);
 }
 
 /* -- Records ----------------------------------------------------------------------------------- */
@@ -247,6 +215,8 @@ static struct record *begin_record(struct table *table, const struct core_actor 
 
 static void enqueue(struct record *record)
 {
+    record->erasures = record->table->audit->erasures;
+    record->table->audit->records_count++;
     record->table->queued_size += record_size(record);
     list_push_back(&record->table->queue, &record->link);
 }
@@ -417,6 +387,14 @@ static struct client *get_client(struct table *table, const struct audit_observa
 
 static void advance(struct table *table);
 
+static void report_drained(struct audit *audit)
+{
+    if (audit->owed == 0 && audit->drained < audit->erasures) {
+        beacon_add(&core_audit_drain(audit->core)->drained, audit->erasures - audit->drained);
+        audit->drained = audit->erasures;
+    }
+}
+
 static void on_written(struct core_write *write)
 {
     struct record *record = LIST_ITEM(write, struct record, write);
@@ -438,7 +416,10 @@ static void on_written(struct core_write *write)
             lose(table, record->count, record->first_ms);
         }
         table->queued_size -= record_size(record);
+        table->audit->records_count--;
+        table->audit->owed -= record->erasures < table->audit->erasures;
         free_record(record);
+        report_drained(table->audit);
     }
     advance(table);
 }
@@ -450,12 +431,13 @@ static bool can_write(const struct table *table)
     const struct audit *audit = table->audit;
 
     return env_now_ms(audit->env) >= table->retry_ms && !core_is_isolated(audit->core) &&
-           (table->class == AUDIT_SECRETS || audit->is_stopping || !core_is_disk_full(audit->core));
+           (table->class == AUDIT_SECRETS || audit->is_stopping || audit->owed > 0 ||
+               !core_is_disk_full(audit->core));
 }
 
 /* End the periods that are over, and the oldest if their memory is needed. While the log takes
  * nothing, counting on needs less memory. */
-static void end_periods(struct table *table)
+static void end_periods(struct table *table, bool ends_all)
 {
     const struct audit *audit = table->audit;
 
@@ -464,7 +446,7 @@ static void end_periods(struct table *table)
         const bool is_over = client->due_ms <= env_now_ms(audit->env) && can_write(table) &&
                              table->queued_size < AUDIT_MEMORY_MAX / 8;
 
-        if (!is_over && table->size <= AUDIT_MEMORY_MAX && !audit->is_stopping) {
+        if (!is_over && table->size <= AUDIT_MEMORY_MAX && !ends_all) {
             return;
         }
         enqueue_counts(table, client);
@@ -476,7 +458,7 @@ static void advance(struct table *table)
 {
     struct audit *audit = table->audit;
 
-    end_periods(table);
+    end_periods(table, audit->is_stopping);
     while (!list_is_empty(&table->queue) && table->in_flight < IN_FLIGHT_MAX && can_write(table)) {
         struct record *record = LIST_ITEM(list_pop_front(&table->queue), struct record, link);
 
@@ -699,8 +681,23 @@ static void report_overdue(struct audit *audit)
     }
 }
 
+static void drain(struct audit *audit)
+{
+    const uint64_t erasures = beacon_see(&core_audit_drain(audit->core)->erasures);
+
+    if (erasures != audit->erasures) {
+        for (unsigned i = 0; i < AUDIT_CLASSES; i++) {
+            end_periods(&audit->tables[i], true);
+        }
+        audit->erasures = erasures;
+        audit->owed = audit->records_count;
+        report_drained(audit);
+    }
+}
+
 void audit_tick(struct audit *audit)
 {
+    drain(audit);
     report_overdue(audit);
     for (unsigned i = 0; i < AUDIT_CLASSES; i++) {
         tick(&audit->tables[i]);
@@ -742,6 +739,7 @@ enum err audit_create(
         list_init(&table->urgent);
         list_init(&table->queue);
     }
+    beacon_add(&core_audit_drain(core)->recorders, 1);
     *out_audit = audit;
     return ERR_OK;
 }

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/check.h"
+
 uint8_t *audit_keep_text(struct bytes *text, uint8_t *room)
 {
     if (text->size > 0) {
@@ -45,4 +47,39 @@ enum err audit_keep_actor(struct kept_actor *kept)
     }
     actor->groups = groups;
     return ERR_OK;
+}
+
+struct bytes audit_key_join(struct buffer *key, const struct bytes *parts, size_t count)
+{
+    size_t size = 0;
+    uint8_t *at;
+
+    for (size_t i = 0; i < count; i++) {
+        CHECK(parts[i].size <= UINT16_MAX);
+        size += sizeof(uint16_t) + parts[i].size;
+    }
+    at = buffer_reserve(key, size);
+    if (at == NULL) {
+        return bytes_of(NULL, 0);
+    }
+    for (size_t i = 0; i < count; i++) {
+        const uint16_t part_size = (uint16_t)parts[i].size;
+
+        memcpy(at, &part_size, sizeof part_size);
+        at += sizeof part_size;
+        if (part_size > 0) {
+            memcpy(at, parts[i].base, part_size);
+            at += part_size;
+        }
+    }
+    return bytes_of(key->base, size);
+}
+
+struct bytes audit_key_next(const uint8_t **at)
+{
+    uint16_t size;
+
+    memcpy(&size, *at, sizeof size);
+    *at += sizeof size + size;
+    return bytes_of(*at - size, size);
 }

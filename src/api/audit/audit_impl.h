@@ -24,4 +24,11 @@ uint8_t *audit_keep_text(struct bytes *text, uint8_t *room);
  * ERR_NO_MEMORY. */
 MUST_USE enum err audit_keep_actor(struct kept_actor *kept);
 
+/* Join `parts` in the unused room of `key`. The result is valid until the next call, and empty if
+ * there is no memory. */
+struct bytes audit_key_join(struct buffer *key, const struct bytes *parts, size_t count);
+
+/* Return the part of such a key at `*at`, and advance to the next. */
+struct bytes audit_key_next(const uint8_t **at);
+
 #endif

@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "history/redact/redaction_impl.h"
+#include "history/redact/string_walk.h"
 #include "history/replay/entries/redacted.h"
 
 void redaction_init(struct redaction *redaction, const struct redaction_options *options)
@@ -223,6 +224,23 @@ enum err redaction_plan_manifests(struct redaction *redaction)
     return redaction->values.values.count > 0
                ? redaction_plan_backup(redaction, redaction->options.log)
                : ERR_OK;
+}
+
+bool redaction_is_in_record(struct redaction *redaction, struct bytes body)
+{
+    const struct value_search search = {.values = &redaction->values,
+        .mode = VALUE_SET_WORD,
+        .gunzip = redaction->options.gunzip,
+        .cache = redaction->cache};
+    struct string_walk walk;
+
+    string_walk_init(&walk, body);
+    while (redaction_is_specific(redaction) && string_walk_next(&walk)) {
+        if (!walk.is_key && value_search_run(&search, walk.text) == ERR_OK) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool redaction_may_show(struct redaction *redaction, struct bytes text)

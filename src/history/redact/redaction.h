@@ -111,6 +111,7 @@ struct redaction {
     uint64_t first_ms;
     bool has_current; /* One of the `fields` has a current value, which is kept. */
     bool has_stubs;   /* The history has an object only in part, because of a purge. */
+    bool was_erased;  /* No value is selected, because placeholders have replaced them. */
     bool is_mirror;
     struct redaction_purge purge;
     struct object *partial_version;   /* Owned: one of the named object's; NULL if all are whole. */
@@ -154,9 +155,12 @@ MUST_USE enum err redaction_select_backup(struct redaction *redaction, const str
  * is a past one, so it gets masks too. Errors as replay_apply(), and ERR_TOO_BIG. */
 MUST_USE enum err redaction_plan_backup(struct redaction *redaction, const struct past_log *log);
 
-/* Plan to erase the manifests in the annotations of Secrets (secret_may_be_manifest()) from a log
- * whose last state is a past one. Errors as redaction_plan_backup(). */
+/* Plan to erase the manifests in the unencrypted annotations of Secrets from a log whose last
+ * state is a past one. Errors as redaction_plan_backup(). */
 MUST_USE enum err redaction_plan_manifests(struct redaction *redaction);
+
+/* Whether the plan would erase an access record with this body, which lacks the salt. */
+bool redaction_is_in_record(struct redaction *redaction, struct bytes body);
 
 /* Whether `text` is safe to print, because it contains none of the redacted values. */
 bool redaction_may_show(struct redaction *redaction, struct bytes text);

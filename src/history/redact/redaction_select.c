@@ -20,7 +20,8 @@ struct selection {
     struct buffer path, decoded;
     uint64_t fields_found; /* A bit for each of the options' fields. */
     bool has_version;
-    bool has_lost_text; /* A version has a placeholder, because it edits an erased string. */
+    bool has_placeholder; /* A selected field has been redacted before. */
+    bool has_lost_text;   /* A version has a placeholder, because it edits an erased string. */
 };
 
 static void selection_deinit(struct selection *selection)
@@ -117,6 +118,7 @@ static enum err add_value(struct selection *selection, struct value_set *set, st
 
     buffer_clear(&selection->decoded);
     if (text_is(text, REDACTED_VALUE)) {
+        selection->has_placeholder = true;
         return ERR_OK;
     }
     if (is_below(path, is_secret ? "data" : "binaryData") &&
@@ -291,6 +293,12 @@ static enum err choose(struct selection *selection, struct error *error)
     if (selection->has_lost_text) { /* The scan erases the edits of those. */
         return ERR_OK;
     }
+    if (selection->has_placeholder && redaction->values.values.count == 0 &&
+        !redaction->is_backup) {
+        redaction->was_erased = true;
+        return error_set(error, ERR_NOT_FOUND,
+            "the past values were erased already; the current ones are not searched for");
+    }
     if (has_fields && redaction->values.values.count == 0 && !redaction->is_backup) {
         /* The fields have no former values, so select the current ones. The plan will report them
          * as still live. */
@@ -298,8 +306,7 @@ static enum err choose(struct selection *selection, struct error *error)
     }
     return redaction->values.values.count == 0
                ? error_set(error, ERR_NOT_FOUND,
-                     "the log has no value that the object no longer has: change the object first, "
-                     "unless its past values were erased already")
+                     "the log has no value that the object no longer has: change the object first")
                : ERR_OK;
 }
 

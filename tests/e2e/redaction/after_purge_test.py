@@ -77,7 +77,7 @@ def whole_entry(group):
     expect([one["token"] for one in versions] == ["none", PLACEHOLDER, PLACEHOLDER, "replaced"]
            and all("app.conf" in one for one in versions), versions)
     done = group.run(1, "log", "purge", "--revision", leaked, "--yes", check=False)
-    expect(done.returncode == 1 and "erased already" in done.stderr, done)
+    expect(done.returncode == 0 and "erased already" in done.stderr, done)
     group.kill(1)
     for flags, token in ((("--to", leaked), PLACEHOLDER),
                          (("--to", snapshot, "--since", snapshot), PLACEHOLDER), ((), "replaced")):
@@ -194,7 +194,7 @@ def placeholders(group):
 
 
 def marker_words(group):
-    """Beside a redaction of 0.10.0, a text with the marker words is an ordinary one."""
+    """Beside a redaction, a text with the marker words is an ordinary one."""
     text = f"{PLACEHOLDER} and reckon.dev/redacted"
     group.begin(1)
     with group.connect() as client:
@@ -204,7 +204,7 @@ def marker_words(group):
         worded = set_token(client, PLACEHOLDER)
         for name in "runbook", "app":
             client.ask("DELETE", f"{MAPS}/{name}")
-    run_old(group, "redact", "--value-stdin", text=VALUE)
+    expect(redact(group, 1, "--yes", "--timeout", "60").returncode == 0, "it is erased")
     expect("was erased" in group.run(1, "history", "cm/app").stderr, "the redaction counts")
     expect("was erased" not in group.run(1, "history", "cm/runbook").stderr, "the text does not")
     done = group.run(1, "rollback", "cm/app", "--to", leaked, "--yes", check=False)
@@ -267,7 +267,7 @@ def raft_snapshot(group):
     expect("Every server has completed" in done.stderr and "does not reach" in done.stdout, done)
     expect(not has_value(group, 1) and not has_value(group, 2), "no server has the value")
     done = group.run(1, "log", "purge", "--revision", leaked, "--yes", check=False)
-    expect(done.returncode == 1 and "Every server has completed" in done.stderr, done)
+    expect(done.returncode == 0 and "Every server has completed" in done.stderr, done)
 
 
 def oldest_snapshot(group):

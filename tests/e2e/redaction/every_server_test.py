@@ -54,7 +54,23 @@ def unwritable_queue(group):
     os.rmdir(group.data(2) + "/purges")
     group.start(2)
     done = redact(group, 1, "--yes", "--timeout", "60")
-    expect("Every server has completed" in done.stderr and not has_value(group, 2), done)
+    expect(done.returncode == 0 and "Every server has completed" in done.stderr, done)
+    expect(not has_value(group, 2), "no server has the value")
+
+
+def waiting_counts(group):
+    """Repeats of a request wait in the memory of server 2, with the value as a Secret's name."""
+    group.begin(2)
+    with group.connect(2) as client:
+        for _ in range(3):
+            client.ask("GET", "/api/v1/namespaces/default/secrets/" + VALUE, codes=[403],
+                       headers={"Impersonate-User": "bob"})
+    wait_for("the first is logged", lambda: VALUE in group.run(1, "log", "show").stdout)
+    done = redact(group, 1, "--yes", "--timeout", "60")
+    expect(done.returncode == 0 and "logged since the search" in done.stdout, done)
+    group.processes[2].terminate()  # It writes all its counts.
+    group.processes.pop(2).wait()
+    expect(not has_value(group, 1) and not has_value(group, 2), "no server has the value")
 
 
 def fetching_server(group):
@@ -200,7 +216,7 @@ def is_writing_output(pid):
 
 
 CASES = [trimmed_server, expiring_server, unwritable_queue, fetching_server, two_at_once,
-         many_at_once]
+         many_at_once, waiting_counts]
 
 
 def main():

@@ -35,6 +35,7 @@ enum {
     ROUND_SIZE_MAX = 64 << 20,
     NOTES_SIZE_MAX = 1 << 20,
     CONFLICTS_MAX = 16,
+    LATE_ROUNDS_MAX = 3,
     ROUND_SHARE = 4 /* A round takes at most this part of the memory budget. */
 };
 
@@ -431,6 +432,20 @@ static enum err next_round(struct redacting *redacting)
     return commit_round(redacting);
 }
 
+static enum err commit_rounds(struct redacting *redacting)
+{
+    enum err err = commit_round(redacting);
+
+    while (err == ERR_OK && redacting->redaction.unlisted > 0) {
+        err = next_round(redacting);
+    }
+    if (err != ERR_OK) {
+        error_prefix(
+            &redacting->error, "the redaction is incomplete; repeat the command to resume");
+    }
+    return err;
+}
+
 static enum err await_servers(struct redacting *redacting)
 {
     const struct buffer *all = &redacting->redaction.entries;
@@ -444,17 +459,65 @@ static enum err await_servers(struct redacting *redacting)
     return erasure_survey_await(&redacting->console, goal, &redacting->error);
 }
 
-/* Wait until no file of a server has the values. `out_has_copies`: a snapshot had some that the
- * plan lacked. */
+struct late_search {
+    struct redaction *redaction;
+    bool has_value;
+};
+
+static enum err on_late_entry(void *data, const struct archive_entry *entry, struct error *error)
+{
+    struct late_search *late = data;
+    const struct bytes body = entry->entry.body;
+
+    (void)error;
+    late->has_value |= entry->entry.type == ENTRY_COMMAND && body.size > ENTRY_SALT_SIZE &&
+                       entry_header_kind(entry->entry.header) == COMMAND_ACCESS &&
+                       redaction_is_in_record(late->redaction,
+                           bytes_of(body.base + ENTRY_SALT_SIZE, body.size - ENTRY_SALT_SIZE));
+    return ERR_OK;
+}
+
+/* A server completes an erasure only after it has logged the requests that waited in its memory.
+ * Wait for that, and erase the values from these records too. */
+static enum err erase_late_records(struct redacting *redacting, bool *out_has_copies)
+{
+    for (unsigned round = 0;; round++) {
+        struct late_search late = {.redaction = &redacting->redaction};
+        struct status_record status;
+
+        TRY(await_servers(redacting));
+        TRY(console_query_status(&redacting->console, &status, &redacting->error));
+        TRY(console_entries_read(&redacting->console, redacting->log.log.last_index + 1, 0, false,
+            on_late_entry, &late, &redacting->error));
+        if (!late.has_value) {
+            return ERR_OK;
+        }
+        if (round == LATE_ROUNDS_MAX) {
+            return error_set(&redacting->error, ERR_BUSY,
+                "new requests keep putting the value into the log: stop their client (see reckon "
+                "audit activity), and repeat the command");
+        }
+        printf("Requests that were logged since the search have the value too.\n");
+        *out_has_copies = true;
+        TRY(plan_rest(redacting));
+        TRY(commit_rounds(redacting));
+    }
+}
+
+/* Wait until no file of a server has the values. `out_has_copies`: a snapshot or a late
+ * record had some that the plan lacked. */
 static enum err complete_erasure(struct redacting *redacting, bool *out_has_copies)
 {
+    bool has_masks = false;
+
     redacting->is_committed = true;
-    TRY(await_servers(redacting));
+    TRY(erase_late_records(redacting, out_has_copies));
     if (redacting->redaction.values.values.count > 0) {
         TRY(redact_command_search_snapshots(&redacting->redaction, &redacting->console,
-            redacting->types, out_has_copies, &redacting->error));
+            redacting->types, &has_masks, &redacting->error));
     }
-    if (*out_has_copies) {
+    if (has_masks) {
+        *out_has_copies = true;
         TRY(await_servers(redacting));
     }
     return redacting->redaction.partial_version == NULL
@@ -465,7 +528,7 @@ static enum err complete_erasure(struct redacting *redacting, bool *out_has_copi
 }
 
 /* That the log has no copy says nothing about the snapshots, nor about the servers that an earlier
- * run has left unfinished. ERR_NOT_FOUND keeps the caller's message. */
+ * run has left unfinished. The caller's error says what was not found. */
 static enum err erase_unlisted(struct redacting *redacting)
 {
     struct redaction *redaction = &redacting->redaction;
@@ -491,26 +554,17 @@ static enum err erase_unlisted(struct redacting *redacting)
         printf("every server has erased the values\n");
         return ERR_OK;
     }
-    fprintf(stderr, "Every server has completed all earlier redactions%s.\n",
+    fprintf(stderr, "%s\nEvery server has completed all earlier redactions%s.\n", absence.text,
         may_have_values ? ", and has replaced its snapshots" : "");
-    redacting->error = absence;
-    return ERR_NOT_FOUND;
+    return ERR_OK;
 }
 
 static enum err erase(struct redacting *redacting)
 {
     const struct redaction *redaction = &redacting->redaction;
     bool has_copies = false;
-    enum err err = commit_round(redacting);
 
-    while (err == ERR_OK && redaction->unlisted > 0) {
-        err = next_round(redacting);
-    }
-    if (err != ERR_OK) {
-        error_prefix(
-            &redacting->error, "the redaction is incomplete; repeat the command to resume");
-        return err;
-    }
+    TRY(commit_rounds(redacting));
     if (redaction->entries.size == 0) {
         printf("redaction committed; every server will erase the values from its snapshots\n");
     }
@@ -573,6 +627,20 @@ static void warn_of_unknown_versions(struct redacting *redacting)
     }
 }
 
+/* The object has no past value to search for. Only placeholders show that the values are gone;
+ * otherwise a name may be misspelled, or the object may still have them. */
+static enum err confirm_without_values(struct redacting *redacting)
+{
+    const struct error absence = redacting->error;
+
+    TRY(erase_unlisted(redacting));
+    if (redacting->redaction.was_erased) {
+        return ERR_OK;
+    }
+    redacting->error = absence;
+    return ERR_NOT_FOUND;
+}
+
 /* The servers come first, because only they show the values to users. */
 static enum err redact(struct redacting *redacting, const struct arguments *arguments, uint64_t to)
 {
@@ -590,9 +658,9 @@ static enum err redact(struct redacting *redacting, const struct arguments *argu
             (void)fprintf(
                 stderr, "Warning: cannot search the backup: %s\n", redacting->backup.failure.text);
         }
-        return has_no_values && arguments->yes ? erase_unlisted(redacting) : err;
+        TRY(has_no_values && arguments->yes ? confirm_without_values(redacting) : err);
     }
-    err = execute_plan(redacting, arguments);
+    err = has_no_values ? ERR_OK : execute_plan(redacting, arguments);
     if (err != ERR_OK && err != ERR_NOT_FOUND && !redacting->is_committed) {
         return err;
     }

@@ -173,7 +173,8 @@ void redact_command_print_remaining(struct redaction *redaction, const struct vi
     print_place(redaction, types, REDACTION_PERMANENT,
         "Warning: copies remain in these object names and entry headers, which cannot be erased:");
     print_place(redaction, types, REDACTION_UNSEARCHED,
-        "Warning: these objects were searched only in part, because they cannot be decrypted "
+        "Warning: these objects and entries were searched only in part, because they cannot be "
+        "decrypted "
         "(see --encryption-keys) or are too large to decode:");
     print_place(redaction, types, REDACTION_LIVE, "Live objects that still have the value:");
 }

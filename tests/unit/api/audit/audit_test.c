@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "api/audit/audit_drain.h"
 #include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "history/replay/entries/access_record.h"
@@ -530,4 +531,22 @@ TEST_WITH(a_flush_writes_the_counts_and_does_not_retry, begin, end)
     api_rig_run_for(&rig, 60000);
     audit_flush(audit);
     assert_int_equal(waiting, 0);
+}
+
+TEST_WITH(an_erasure_is_not_complete_until_the_waiting_counts_are_logged, begin, end)
+{
+    const struct audit_drain *drain = core_audit_drain(rig.core);
+
+    see("ann", "db");
+    see("ann", "db");
+    see("ann", "db");
+    assert_int_equal(written(), 1);
+    rig.propose_refusal = ERR_NO_LEADER;
+    core_erased(rig.core);
+    pass_ms(3000);
+    assert_false(audit_drain_is_done(drain));
+    rig.propose_refusal = ERR_OK;
+    pass_ms(3000);
+    assert_last("db", 2);
+    assert_true(audit_drain_is_done(drain));
 }

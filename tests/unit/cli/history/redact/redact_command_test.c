@@ -131,7 +131,26 @@ TEST_WITH(a_value_that_was_redacted_is_in_no_byte_of_any_server, set_up, tear_do
     assert_null(strstr(rig.out, VALUE));
     assert_non_null(strstr(rig.out, "{\"data\":{\"p\":\"other\"}}"));
     assert_int_equal(reckon_rig_run(&rig, "redact", "cm/a", DATA, NULL), EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "no value that the object no longer has"));
+    assert_non_null(strstr(rig.err, "erased already"));
+}
+
+static int redact_field(const char *object, const char *field)
+{
+    return reckon_rig_run(&rig, "redact", object, "--field", field, "--yes", DATA, NULL);
+}
+
+TEST_WITH(a_repeat_confirms_the_erasure_but_a_wrong_name_does_not, set_up, tear_down)
+{
+    reckon_rig_start_cluster(&rig, 1);
+    put("/configmaps/default/a", "{\"data\":{\"p\":\"" VALUE "\",\"q\":\"unchanged\"}}");
+    put("/configmaps/default/a", "{\"data\":{\"p\":\"new\",\"q\":\"unchanged\"}}");
+    assert_int_equal(redact_field("cm/a", "p"), 0);
+    assert_int_equal(redact_field("cm/a", "p"), 0);
+    assert_non_null(strstr(rig.err, "Every server has completed all earlier redactions"));
+    assert_int_equal(reckon_rig_run(&rig, "redact", "cm/a", "--yes", DATA, NULL), 0);
+    assert_int_equal(redact_field("cm/a", "q"), EXIT_CODE_FAILED);
+    assert_int_equal(redact_field("cm/a", "typo"), EXIT_CODE_FAILED);
+    assert_int_equal(redact_field("cm/typo", "p"), EXIT_CODE_FAILED);
 }
 
 TEST_WITH(it_fails_while_a_copy_remains, set_up, tear_down)
