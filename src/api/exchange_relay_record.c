@@ -11,6 +11,9 @@
 #include "base/doc_msgpack.h"
 #include "base/pack.h"
 #include "base/text.h"
+#include "base/try.h"
+#include "history/audit/session_arguments.h"
+#include "state/level.h"
 
 static void on_recorded(struct exchange *exchange)
 {
@@ -32,6 +35,20 @@ static enum err add_user(struct exchange *exchange, struct doc *access)
                          : err;
 }
 
+/* The command has its salt already. */
+static enum err encrypt_arguments(struct exchange *exchange, struct doc *options)
+{
+    const struct view *view = exchange->shared->window.view;
+    const struct seal_key *key = NULL;
+
+    if (view_level(view) >= LEVEL_0_12) {
+        TRY(seal_keys_current(&exchange->shared->seal_keys, view, &key));
+    }
+    return key != NULL
+               ? session_arguments_close(key, exchange->command.base, &exchange->arena, options)
+               : ERR_OK;
+}
+
 static enum err encode_access(struct exchange *exchange, const struct doc *options)
 {
     const struct route *route = &exchange->route;
@@ -49,6 +66,9 @@ static enum err encode_access(struct exchange *exchange, const struct doc *optio
     for (size_t i = 0; i < sizeof members / sizeof members[0] && err == ERR_OK; i++) {
         err = doc_object_set(
             &access, &exchange->arena, bytes_of_string(members[i].key), members[i].value);
+    }
+    if (err == ERR_OK) {
+        err = encrypt_arguments(exchange, tree_member(&access, "options"));
     }
     if (err == ERR_OK && exchange->actor.details.size > 0) {
         err = add_user(exchange, &access);

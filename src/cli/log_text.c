@@ -13,6 +13,7 @@
 #include "base/shown_text.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "history/audit/session_arguments.h"
 #include "history/replay/authors/impersonation.h"
 #include "history/replay/entries/access_record.h"
 #include "history/replay/entries/command_body.h"
@@ -270,7 +271,7 @@ static void add_request(struct text *text, const struct access_request *request)
 static void add_access(struct text *text, const struct archive_entry *entry, bool has_counts)
 {
     AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-    const struct doc record = access_record_read(entry, &arena);
+    const struct doc record = session_arguments_read(entry, NULL, &arena);
     uint64_t hidden = 0;
 
     if (record.type == DOC_NULL) {
@@ -728,7 +729,7 @@ static void set_header(struct maker *maker, struct doc *object, const struct arc
                !entry->is_purged) {
         set_purge(maker, object, entry, header.kind);
     } else if (header.kind == COMMAND_ACCESS) {
-        const struct doc access = access_record_read(entry, &maker->arena);
+        const struct doc access = session_arguments_read(entry, NULL, &maker->arena);
 
         if (access.type != DOC_NULL) {
             set(maker, object, "access", access);

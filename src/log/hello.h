@@ -21,7 +21,7 @@
 
 /* Up to which level this program reads what is in the log: LEVEL_NEWEST of the state, which the log
  * does not see. */
-#define HELLO_LEVEL 14
+#define HELLO_LEVEL 15
 
 /* Write a HELLO's payload and return its size. The address must be printable ASCII. */
 size_t hello_encode(uint8_t *out, const struct link_hello *hello);

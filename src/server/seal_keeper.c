@@ -10,6 +10,7 @@
 #include "log/client.h"
 #include "log/entry.h"
 #include "server/seal_file.h"
+#include "state/level.h"
 #include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 #include "state/view_config.h"
@@ -41,6 +42,7 @@ struct seal_keeper {
     uint64_t since_ms;            /* When this leader first saw the current key; 0 on a follower. */
     uint64_t walk_ms;             /* When the current scan began, or when the next one is due. */
     uint64_t config_revision;     /* Of the ClusterConfig when the scan began; 0: none. */
+    unsigned level;               /* The cluster level when the scan began. */
     bool is_walking;
     bool has_found;                /* The scan found an object that does not use the current key. */
     bool has_changed;              /* The scan proposed to re-encrypt an object. */
@@ -221,7 +223,8 @@ static enum err reencrypt(struct seal_keeper *keeper, struct writing *writing,
         return ERR_OK;
     }
     err = object_doc_of(object, kind, OBJECT_DOC_AS_WRITTEN, source->arena, &doc);
-    if (err == ERR_OK && secret_is_sealed_any(kind, &doc, keeper->newest)) {
+    if (err == ERR_OK && secret_is_sealed_any(kind, &doc, keeper->newest) &&
+        (keeper->level < LEVEL_0_12 || !secret_has_plain_annotation(&doc))) {
         return ERR_OK;
     }
     keeper->has_found |= is_encrypted;
@@ -349,10 +352,11 @@ static enum err reconcile(struct seal_keeper *keeper, const struct view *view, s
         return propose(keeper, &writing);
     }
     if (note_newest(keeper, newest, now_ms) || (!keeper->is_walking && now_ms >= keeper->walk_ms) ||
-        config_revision != keeper->config_revision) {
+        config_revision != keeper->config_revision || view_level(view) != keeper->level) {
         begin_walk(keeper, now_ms);
     }
     keeper->config_revision = config_revision;
+    keeper->level = view_level(view);
     if (!keeper->is_walking) {
         return ERR_OK;
     }

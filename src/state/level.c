@@ -30,6 +30,7 @@ const char *level_version(unsigned level)
         [LEVEL_MANAGERS] = "0.7.0",
         [LEVEL_CHARGES] = "0.9.0",
         [LEVEL_SEQUENCES] = "0.9.0",
+        [LEVEL_0_12] = "0.12.0",
     };
     _Static_assert(
         sizeof versions / sizeof versions[0] == LEVEL_NEWEST + 1, "each level has its version");

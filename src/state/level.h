@@ -42,9 +42,10 @@ enum level {
     LEVEL_MANAGERS = 12,  /* Controllers record their fields in managedFields (level.md). */
     LEVEL_CHARGES = 13,   /* Commands add to the usage of ResourceQuotas (quota/quota_charge.h). */
     LEVEL_SEQUENCES = 14, /* Deltas reorder lists and edit strings (delta.h). */
+    LEVEL_0_12 = 15,      /* The stored forms that version 0.12.0 adds (level.md). */
 
     LEVEL_OLDEST = LEVEL_SEQUENCES, /* That of OLDEST_PEER. A server first raises a lower one. */
-    LEVEL_NEWEST = LEVEL_SEQUENCES  /* The highest supported level; new clusters start at it. */
+    LEVEL_NEWEST = LEVEL_0_12       /* The highest supported level; new clusters start at it. */
 };
 
 /* The highest level that may be written. It can exceed LEVEL_NEWEST. O(1). */

@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
+#include "state/level.h"
 #include "state/mirror.h"
 #include "state/registry/type_registry.h"
 #include "state/view_config.h"
@@ -32,8 +33,8 @@ struct visit {
     const struct seal_key *key;     /* Used for encryption. */
     const struct secret_keys *keys; /* Used for decryption. */
     const struct doc *known;        /* The source of secret_fill(), or a mask. */
-    bool has_placeholders;          /* An annotation of "{}" may stand for a manifest. */
-    bool skips_manifests;           /* See has_data(). */
+    bool has_placeholders;          /* All annotations have the context "annotations/". */
+    bool skips_annotations;         /* All but kubectl's; see close_secret(). */
     void (*on_value)(struct visit *visit, struct bytes place, struct doc *value);
 };
 
@@ -87,31 +88,18 @@ bool secret_is_in_doc(const struct doc *doc)
     return false;
 }
 
-/* "H4sI", "UEsDB" and "eyJ" begin gzip data, zip data and a JSON object in base64. The last is also
- * the start of a JWT, such as OpenShift's annotation openshift.io/token-secret.value. */
-bool secret_may_be_manifest(struct bytes text)
+bool secret_annotation_is_public(struct bytes name)
 {
-    return (text_begins(text, "{") && !text_is(text, "{}")) || text_begins(text, "H4sI") ||
-           text_begins(text, "UEsDB") || text_begins(text, "eyJ") ||
-           text_contains(text, "kind: Secret");
-}
+    static const char *const prefixes[] = {"applyset.kubernetes.io/", "argocd.argoproj.io/",
+        "helm.sh/", "kubernetes.io/service-account.", "kustomize.toolkit.fluxcd.io/",
+        "meta.helm.sh/", "reckon.dev/"};
 
-static bool is_manifest(const struct doc *annotation)
-{
-    return annotation->type == DOC_BINARY ||
-           (annotation->type == DOC_STRING && secret_may_be_manifest(doc_bytes(annotation)));
-}
-
-static bool is_manifest_or_blank(const struct doc *value)
-{
-    return is_manifest(value) || (value->type == DOC_STRING && text_is(doc_bytes(value), "{}"));
-}
-
-/* A Secret's manifests are encrypted only together with data. Version 0.10.0 finds the keys in use
- * by the data, and would delete a key that only such an annotation needs. */
-static bool has_data(const struct doc *secret)
-{
-    return tree_count(GET(secret, Secret.data)) > 0;
+    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
+        if (text_begins(name, prefixes[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void visit_value(
@@ -157,10 +145,13 @@ static enum err visit_all(struct visit *visit, const struct doc *object, struct 
          i++) {
         struct doc_member *member = &annotations->members[i];
 
-        if (text_is(doc_key(member), LAST_APPLIED) ||
-            (visit->has_placeholders && is_manifest_or_blank(&member->value))) {
+        /* Version 0.11.0 chose by the value, so it may have encrypted a public annotation. */
+        if (member->value.type != DOC_BINARY && secret_annotation_is_public(doc_key(member))) {
+            continue;
+        }
+        if (text_is(doc_key(member), LAST_APPLIED) || visit->has_placeholders) {
             visit_value(visit, "annotations/", doc_key(member), &member->value);
-        } else if (!visit->skips_manifests && is_manifest(&member->value)) {
+        } else if (!visit->skips_annotations) {
             /* The same context as in visit_leaves(), which may meet the value without its path. */
             visit_value(visit, "data/", doc_key(member), &member->value);
         }
@@ -297,28 +288,44 @@ static void encrypt_value(struct visit *visit, struct bytes place, struct doc *v
     *value = doc_binary(bytes_of(copy, sealed.size));
 }
 
+/* Version 0.11.0 decrypts any annotation. But in a Secret without data it overlooks them when it
+ * finds the keys in use, and would delete a key that only they need. */
+static enum err close_secret(
+    struct visit *visit, unsigned level, const struct doc *secret, struct doc *out_secret)
+{
+    visit->skips_annotations = level < LEVEL_0_12 && tree_count(GET(secret, Secret.data)) == 0;
+    return visit_all(visit, secret, out_secret);
+}
+
 enum err secret_close(const struct seal_key *key, const uint8_t uid[OBJECT_UID_SIZE],
     const struct doc *object, struct arena *arena, struct doc *out_object)
 {
-    struct visit visit = {
-        .uid = uid, .key = key, .skips_manifests = !has_data(object), .on_value = encrypt_value};
-
-    tree_init(&visit.tree, arena);
-    return visit_all(&visit, object, out_object);
+    return secret_close_any(
+        builtin_kind(KIND_SECRET), key, LEVEL_NEWEST, uid, object, arena, out_object);
 }
 
 enum err secret_close_any(const struct schema_kind *kind, const struct seal_key *key,
-    const uint8_t uid[OBJECT_UID_SIZE], const struct doc *object, struct arena *arena,
-    struct doc *out_object)
+    unsigned level, const uint8_t uid[OBJECT_UID_SIZE], const struct doc *object,
+    struct arena *arena, struct doc *out_object)
 {
     struct visit visit = {
         .tree = {.arena = arena}, .uid = uid, .key = key, .on_value = encrypt_value};
 
     if (secret_has(kind)) {
-        return secret_close(key, uid, object, arena, out_object);
+        return close_secret(&visit, level, object, out_object);
     }
     TRY(visit_all(&visit, object, out_object));
     return visit_leaves(&visit, kind, out_object);
+}
+
+enum err secret_close_value(const struct seal_key *key, const uint8_t uid[OBJECT_UID_SIZE],
+    struct bytes field, struct arena *arena, struct doc *value)
+{
+    struct visit visit = {
+        .tree = {.arena = arena}, .uid = uid, .key = key, .on_value = encrypt_value};
+
+    visit_value(&visit, "data/", field, value);
+    return visit.tree.err;
 }
 
 enum err secret_rekey(const struct view *view, const struct object *object,
@@ -342,7 +349,7 @@ enum err secret_rekey(const struct view *view, const struct object *object,
         }
         TRY(decrypter.open(decrypter.data, view, object_uid(object), &arena, &doc));
     }
-    TRY(secret_close_any(kind, key, object_uid(object), &doc, &arena, &doc));
+    TRY(secret_close_any(kind, key, view_level(view), object_uid(object), &doc, &arena, &doc));
     return doc_msgpack_encode(&doc, DOC_WALK_AS_IS, out_body);
 }
 
@@ -503,21 +510,40 @@ static bool is_encrypted(const struct doc *value, const uint8_t id[SEAL_ID_SIZE]
     return value->type == DOC_NULL || (there != NULL && memcmp(there, id, SEAL_ID_SIZE) == 0);
 }
 
-static bool are_annotations_sealed(
-    const struct doc *object, bool has_manifests, const uint8_t id[SEAL_ID_SIZE])
+static const struct doc *annotations_of(const struct doc *object)
 {
     const struct doc *annotations = GET(object, Object.metadata.annotations);
 
-    for (uint32_t i = 0; i < tree_count(annotations) && annotations->type == DOC_OBJECT; i++) {
+    return annotations != NULL && annotations->type == DOC_OBJECT ? annotations : NULL;
+}
+
+static bool are_annotations_sealed(const struct doc *object, const uint8_t id[SEAL_ID_SIZE])
+{
+    const struct doc *annotations = annotations_of(object);
+
+    for (uint32_t i = 0; i < tree_count(annotations); i++) {
         const struct doc_member *member = &annotations->members[i];
 
-        if ((text_is(doc_key(member), LAST_APPLIED) ||
-                (has_manifests && is_manifest(&member->value))) &&
+        if ((text_is(doc_key(member), LAST_APPLIED) || member->value.type == DOC_BINARY) &&
             !is_encrypted(&member->value, id)) {
             return false;
         }
     }
     return true;
+}
+
+bool secret_has_plain_annotation(const struct doc *object)
+{
+    const struct doc *annotations = annotations_of(object);
+
+    for (uint32_t i = 0; i < tree_count(annotations); i++) {
+        const struct doc_member *member = &annotations->members[i];
+
+        if (member->value.type == DOC_STRING && !secret_annotation_is_public(doc_key(member))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool secret_is_sealed(const struct doc *object, const uint8_t id[SEAL_ID_SIZE])
@@ -529,7 +555,7 @@ bool secret_is_sealed(const struct doc *object, const uint8_t id[SEAL_ID_SIZE])
             return false;
         }
     }
-    return are_annotations_sealed(object, has_data(object), id);
+    return are_annotations_sealed(object, id);
 }
 
 bool secret_is_sealed_any(
@@ -546,5 +572,5 @@ bool secret_is_sealed_any(
     while (value != NULL && is_encrypted(value, id)) {
         value = leaves_next(&leaves);
     }
-    return value == NULL && are_annotations_sealed(object, true, id);
+    return value == NULL && are_annotations_sealed(object, id);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Encryption at rest for Secrets. It covers the values in `data` and annotations that may be
- * manifests, such as kubectl's, but not the names of the keys. ConfigMaps and custom resources may
- * be encrypted too: all strings outside their metadata, and the same annotations
+ * Encryption at rest for Secrets. It covers the values of `data` and of annotations, but not their
+ * names. ConfigMaps and custom resources may be encrypted too: all strings outside their metadata,
+ * and the same annotations
  * (docs/internals/decisions/0240-encrypted-resources.md).
  *
  * Encrypted values are binary in a document, and plain ones are strings. A value is therefore never
@@ -53,9 +53,9 @@ bool secret_is_public(const struct object_key *key);
 bool secret_is_in_object(const struct schema_kind *kind, const struct object *object);
 bool secret_is_in_doc(const struct doc *doc);
 
-/* Whether an annotation looks like a copy of a manifest, which would have a Secret's values. Tools
- * such as kapp store one as JSON or YAML, or compressed and in base64. */
-bool secret_may_be_manifest(struct bytes text);
+/* Whether the annotation `name` is never encrypted, because controllers, indexes and queries read
+ * it without a key. Any other annotation may have a copy of a Secret's values. */
+bool secret_annotation_is_public(struct bytes name);
 
 enum secret_part { SECRET_ALL, SECRET_METADATA };
 
@@ -63,10 +63,16 @@ enum secret_part { SECRET_ALL, SECRET_METADATA };
 MUST_USE enum err secret_close(const struct seal_key *key, const uint8_t uid[OBJECT_UID_SIZE],
     const struct doc *object, struct arena *arena, struct doc *out_object);
 
-/* Like secret_close(), for a Secret, ConfigMap or custom resource of `kind`. */
+/* Like secret_close(), for a Secret, ConfigMap or custom resource of `kind`, in a cluster at
+ * `level`. */
 MUST_USE enum err secret_close_any(const struct schema_kind *kind, const struct seal_key *key,
-    const uint8_t uid[OBJECT_UID_SIZE], const struct doc *object, struct arena *arena,
-    struct doc *out_object);
+    unsigned level, const uint8_t uid[OBJECT_UID_SIZE], const struct doc *object,
+    struct arena *arena, struct doc *out_object);
+
+/* Encrypt the string `value` in place. secret_open() decrypts it in any document in which `field`
+ * is the innermost name above it. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err secret_close_value(const struct seal_key *key, const uint8_t uid[OBJECT_UID_SIZE],
+    struct bytes field, struct arena *arena, struct doc *value);
 
 /* Append the body of the stored `object`, encrypted with `key`. The body is otherwise unchanged.
  * `decrypter` may be zeroed if nothing is encrypted yet. Fails like secret_open(). */
@@ -83,8 +89,8 @@ MUST_USE enum err secret_open_part(const struct secret_keys *keys, enum secret_p
 MUST_USE enum err secret_open(const struct secret_keys *keys, const uint8_t uid[OBJECT_UID_SIZE],
     const struct doc *object, struct arena *arena, struct doc *out_object);
 
-/* `object` with SECRET_BLANK in place of all values, and "{}" in place of annotations that may be
- * manifests. ERR_TOO_BIG, ERR_NO_MEMORY. */
+/* `object` with SECRET_BLANK in place of all values, and "{}" in place of the annotations that are
+ * not public. ERR_TOO_BIG, ERR_NO_MEMORY. */
 #define SECRET_BLANK "replaced in this fork"
 MUST_USE enum err secret_blank(
     const struct doc *object, struct arena *arena, struct doc *out_object);
@@ -97,7 +103,10 @@ MUST_USE enum err secret_mask_all(struct doc *object, struct doc mask, struct ar
 MUST_USE enum err secret_fill(
     const struct doc *object, const struct doc *known, struct arena *arena, struct doc *out_object);
 
-/* Whether all secret values of the object are encrypted with the key `id`. */
+/* Whether an annotation of the object is neither public nor encrypted. */
+bool secret_has_plain_annotation(const struct doc *object);
+
+/* Whether the object's values are encrypted with the key `id`, and it needs no other key. */
 bool secret_is_sealed(const struct doc *object, const uint8_t id[SEAL_ID_SIZE]);
 
 /* The same for an object of any encrypted `kind`. */

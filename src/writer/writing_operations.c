@@ -123,7 +123,8 @@ static enum err set_payload(struct writing *writing, const struct schema_kind *k
     if (writing->source.seal != NULL && secret_is_required(writing->source.view, kind) &&
         !secret_is_public(&operation->key)) {
         TRY(secret_close_any(kind->custom != NULL ? kind->custom->storage : kind,
-            writing->source.seal, operation->uid, &stored, arena, &stored));
+            writing->source.seal, view_level(writing->source.view), operation->uid, &stored, arena,
+            &stored));
     }
     if (before == NULL && buffer_reserve(&payload, USUAL_BODY_SIZE) == NULL) {
         return ERR_NO_MEMORY;

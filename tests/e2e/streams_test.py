@@ -11,6 +11,7 @@ installed. Runs in a network namespace of its own. Needs root; exits 77 (ctest: 
 
 import hashlib
 import http.client
+import json
 import os
 import re
 import select
@@ -192,11 +193,12 @@ def commands_run(up):
 def commands_are_recorded(up):
     """Who ran what stands in the log, on every server; what may have been a secret can go."""
     entry = re.compile(r"^ *(\d+)  .* by admin from \S+\n  exec   /pods/default/web "
-                       r'{"command":\["echo","who was that"\]', re.MULTILINE)
+                       r'{"command":\["echo","\(encrypted\)"\]', re.MULTILINE)
 
     def find():
-        return entry.search(up.run("log", "show", "--data", up.server(1), "--last", "50"))
+        return entry.search(up.run("log", "show", "--data", up.server(1), "--from", start))
 
+    start = str(json.loads(up.run("status", "--json", "--data", up.server(1)))["appliedIndex"] + 1)
     up.k("exec", "web", "-c", "web", "--", "echo", "who was that", expect="who was that")
     up.until(find, "it is in the log")
     up.until(lambda: '"reckon.dev/session-start":"%s"' % find().group(1) in up.run(

@@ -77,18 +77,34 @@ static void add_values(struct comparison *comparison, const struct doc *values, 
     }
 }
 
-/* A mirror has emptied the annotations that may hold values. */
-static void keep_emptied_annotations(struct doc *manifest, const struct doc *live)
+static bool is_digest_of(
+    const struct comparison *comparison, const struct doc *old, const struct doc_member *annotation)
+{
+    struct doc digest;
+
+    if (old->type != DOC_STRING || !text_begins(doc_bytes(old), MIRROR_OMITTED) ||
+        annotation->value.type != DOC_STRING) {
+        return false;
+    }
+    digest = mirror_digest_of(comparison->tree, comparison->digest_key,
+        GET_TEXT(comparison->live, Object.metadata.uid), doc_key(annotation),
+        doc_bytes(&annotation->value));
+    return !comparison->may_compare || doc_is_equal(&digest, old);
+}
+
+/* A mirror has emptied kubectl's annotation, and has only digests of the others. */
+static void keep_omitted_annotations(const struct comparison *comparison, struct doc *manifest)
 {
     struct doc *annotations = tree_member(tree_member(manifest, "metadata"), "annotations");
     const struct doc emptied = doc_text("{}");
 
     for (uint32_t i = 0; i < tree_count(annotations) && annotations->type == DOC_OBJECT; i++) {
+        struct doc_member *member = &annotations->members[i];
         const struct doc *old =
-            doc_get(GET(live, Object.metadata.annotations), doc_key(&annotations->members[i]));
+            doc_get(GET(comparison->live, Object.metadata.annotations), doc_key(member));
 
-        if (old != NULL && doc_is_equal(old, &emptied)) {
-            annotations->members[i].value = emptied;
+        if (old != NULL && (doc_is_equal(old, &emptied) || is_digest_of(comparison, old, member))) {
+            member->value = *old;
         }
     }
 }
@@ -143,6 +159,9 @@ struct bytes exchange_batch_adapt_secret(struct exchange *exchange,
     if (hides_values && comparison.is_malformed) {
         return bytes_of_string("data must map keys to base64, and stringData to strings");
     }
+    if (!hides_values && comparison.digest_key != NULL) {
+        keep_omitted_annotations(&comparison, manifest);
+    }
     if (!hides_values && (comparison.is_malformed || comparison.data.count == 0 ||
                              !(has_release || comparison.has_digest))) {
         return bytes_of(NULL, 0);
@@ -152,8 +171,6 @@ struct bytes exchange_batch_adapt_secret(struct exchange *exchange,
     batch->stage.mode.keeps_managers = true;
     if (hides_values) {
         keep_annotations(tree, manifest, live);
-    } else if (comparison.has_digest) {
-        keep_emptied_annotations(manifest, live);
     }
     if (why_only_keys(&comparison) != NULL) {
         exchange_batch_warn(exchange, document,

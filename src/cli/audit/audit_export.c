@@ -14,6 +14,26 @@
 #include "cli/history/queries/coverage_notes.h"
 #include "history/audit/audit_reader.h"
 #include "history/coverage/coverage_start.h"
+#include "server/history/secret_reader.h"
+#include "server/seal_file.h"
+
+struct exporter {
+    struct audit_reader reader;
+    struct seal_keys roots; /* Those of --data. Without them, arguments of `exec` are masked. */
+};
+
+static void exporter_deinit(struct exporter *exporter)
+{
+    audit_reader_deinit(&exporter->reader);
+    seal_keys_deinit(&exporter->roots);
+}
+
+static void load_keys(struct exporter *exporter, struct env *env, const char *dir)
+{
+    if (dir != NULL) {
+        (void)!seal_file_load(env, dir, &exporter->roots, &(struct error){0});
+    }
+}
 
 static void batch_deinit(struct audit_batch *batch)
 {
@@ -22,10 +42,14 @@ static void batch_deinit(struct audit_batch *batch)
 
 /* Print the audit events of the entries after index `after`. A closed pipe is not an error. */
 static enum err print_events(
-    struct audit_reader *reader, const struct past_log *log, uint64_t after, struct error *error)
+    struct exporter *exporter, const struct past_log *log, uint64_t after, struct error *error)
 {
+    AUTO(secret_reader_deinit) struct secret_reader secrets = {0};
     AUTO(batch_deinit) struct audit_batch batch = {.lines.size_max = AUDIT_EVENT_OUTPUT_MAX};
+    struct audit_reader *reader = &exporter->reader;
 
+    secret_reader_init(&secrets, log, &exporter->roots);
+    reader->keys = secret_reader_keys(&secrets);
     while (after < reader->last) {
         enum err err = audit_reader_read(reader, log, after, &batch);
 
@@ -45,7 +69,7 @@ static enum err print_events(
 }
 
 /* Print the events selected by --from, --to or --last, at most up to the entry `last`. */
-static enum err print_range(struct data_log_range range, struct audit_reader *reader,
+static enum err print_range(struct data_log_range range, struct exporter *exporter,
     struct past_log log, uint64_t last, struct error *error)
 {
     uint64_t after = range.from != 0 ? range.from - 1 : 0, base;
@@ -63,23 +87,24 @@ static enum err print_range(struct data_log_range range, struct audit_reader *re
     if (after < base) {
         coverage_notes_print_entries(base + 1);
     }
-    reader->last = range.to != 0 && range.to < last ? range.to : last;
-    return print_events(reader, &log, after > base ? after : base, error);
+    exporter->reader.last = range.to != 0 && range.to < last ? range.to : last;
+    return print_events(exporter, &log, after > base ? after : base, error);
 }
 
 struct exporting {
-    struct audit_reader *reader;
+    struct exporter *exporter;
     struct error *error;
 };
 
 static enum err print_part(void *data, struct data_log *data_log, struct data_log_range range)
 {
     const struct exporting *exporting = data;
+    struct audit_reader *reader = &exporting->exporter->reader;
 
-    audit_reader_deinit(exporting->reader);
-    exporting->reader->uncommitted = data_log->mark.index + 1;
-    exporting->reader->undone = data_log->kept + 1;
-    return print_range(range, exporting->reader, data_log_read_past(data_log),
+    audit_reader_deinit(reader);
+    reader->uncommitted = data_log->mark.index + 1;
+    reader->undone = data_log->kept + 1;
+    return print_range(range, exporting->exporter, data_log_read_past(data_log),
         data_log_last(data_log), exporting->error);
 }
 
@@ -89,7 +114,7 @@ static struct data_log_range range_of(const struct arguments *arguments)
 }
 
 static enum exit_code export_offline(
-    struct env *env, const struct arguments *arguments, struct audit_reader *reader)
+    struct env *env, const struct arguments *arguments, struct exporter *exporter)
 {
     AUTO(data_log_close) struct data_log data_log = {0};
     struct error error = {0};
@@ -102,7 +127,7 @@ static enum exit_code export_offline(
     err = data_log_open_history(env, arguments->data, &data_log, &(struct past_log){0}, &error);
     if (err == ERR_OK) {
         err = data_log_each_part(&data_log, range_of(arguments), print_part,
-            &(struct exporting){reader, &error}, &error);
+            &(struct exporting){exporter, &error}, &error);
     }
     if (err == ERR_OK) {
         return EXIT_CODE_OK;
@@ -112,7 +137,7 @@ static enum exit_code export_offline(
     return err == ERR_CORRUPT ? EXIT_CODE_DAMAGED : EXIT_CODE_FAILED;
 }
 
-static enum exit_code export_live(const struct arguments *arguments, struct audit_reader *reader)
+static enum exit_code export_live(const struct arguments *arguments, struct exporter *exporter)
 {
     AUTO(console_close) struct console console = {0};
     AUTO(console_log_close) struct console_log log = {0};
@@ -126,7 +151,7 @@ static enum exit_code export_live(const struct arguments *arguments, struct audi
     if (err != ERR_OK) {
         return console_fail(&console, "log export", &error);
     }
-    err = print_range(range_of(arguments), reader, log.log, log.log.last_index, &error);
+    err = print_range(range_of(arguments), exporter, log.log, log.log.last_index, &error);
     return err == ERR_OK ? EXIT_CODE_OK : console_fail(&console, "log export", &error);
 }
 
@@ -134,7 +159,7 @@ enum exit_code audit_export_run(const struct arguments *arguments)
 {
     AUTO(env_posix_destroy) struct env *env = NULL;
     AUTO(audit_flags_deinit) struct audit_flags flags = {0};
-    AUTO(audit_reader_deinit) struct audit_reader reader = {.policy = &flags.settings.policy};
+    AUTO(exporter_deinit) struct exporter exporter = {.reader.policy = &flags.settings.policy};
     struct error error = {0};
 
     if (env_posix_create(&env) != ERR_OK) {
@@ -145,6 +170,7 @@ enum exit_code audit_export_run(const struct arguments *arguments)
         (void)fprintf(stderr, "reckon log export: %s\n", error.text);
         return EXIT_CODE_USAGE;
     }
-    return arguments->offline ? export_offline(env, arguments, &reader)
-                              : export_live(arguments, &reader);
+    load_keys(&exporter, env, arguments->data);
+    return arguments->offline ? export_offline(env, arguments, &exporter)
+                              : export_live(arguments, &exporter);
 }

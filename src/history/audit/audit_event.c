@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "controllers/controller_user.h"
 #include "history/audit/audit_event_impl.h"
+#include "history/audit/session_arguments.h"
 #include "history/replay/authors/impersonation.h"
 #include "history/replay/entries/command_body.h"
 #include "history/replay/entries/marker.h"
@@ -163,6 +164,10 @@ static enum err write_access(struct audit_source *source)
         return source->entry->stored->is_purged ? write_erased_access(source) : source->tree.err;
     }
     read_users(source, tree_at(&record, "user"));
+    if (tree_at(&record, "options") != NULL) {
+        record =
+            session_arguments_read(source->entry->stored, source->entry->keys, source->tree.arena);
+    }
     return audit_event_write_access(source, &record);
 }
 

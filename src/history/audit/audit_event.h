@@ -18,6 +18,7 @@
 #include "log/entry.h"
 #include "state/change.h"
 #include "state/view.h"
+#include "writer/secret.h"
 
 #define AUDIT_EVENT_BODIES_MAX (64u << 20)
 #define AUDIT_EVENT_OUTPUT_MAX (1u << 30) /* Large enough for the events of any entry. */
@@ -33,6 +34,7 @@ struct audit_entry {
     const struct change_list *changes;
     const struct view *view;            /* The state after the command. */
     const struct command_body *remains; /* What remains of an erased body; else NULL. */
+    const struct secret_keys *keys;     /* For the arguments of a session; may be NULL. */
     bool may_be_uncommitted;
     bool is_undone; /* By a restore. */
 };

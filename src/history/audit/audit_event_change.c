@@ -231,10 +231,8 @@ static void redact_secret(struct tree *tree, struct doc *secret)
     for (uint32_t i = 0; i < tree_count(annotations); i++) {
         struct doc_member *annotation = &annotations->members[i];
 
-        if (text_is(doc_key(annotation), "kubectl.kubernetes.io/last-applied-configuration") ||
-            annotation->value.type == DOC_BINARY ||
-            (annotation->value.type == DOC_STRING &&
-                secret_may_be_manifest(doc_bytes(&annotation->value)))) {
+        if (annotation->value.type == DOC_BINARY ||
+            !secret_annotation_is_public(doc_key(annotation))) {
             redact_value(&annotation->value);
         }
     }

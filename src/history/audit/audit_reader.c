@@ -31,6 +31,7 @@ static enum err write_events(
         .changes = &pass->changes,
         .view = view.known,
         .remains = stored->is_purged ? &remains : NULL,
+        .keys = &reader->keys,
         .is_undone = reader->undone != 0 && stored->index >= reader->undone,
         .may_be_uncommitted = reader->uncommitted != 0 && stored->index >= reader->uncommitted};
 

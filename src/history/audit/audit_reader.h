@@ -25,7 +25,8 @@ struct audit_reader {
     uint64_t uncommitted;
     uint64_t undone; /* The first entry that a restore undid; 0: none. */
     uint64_t last;   /* Last entry that yields events; 0: no limit. Later purges still apply. */
-    struct replay *replay; /* Private. */
+    struct secret_keys keys; /* For the arguments of sessions; may be zeroed. */
+    struct replay *replay;   /* Private. */
 };
 
 struct audit_batch {

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/try.h"
 #include "controllers/lookup.h"
+#include "history/audit/session_arguments.h"
 #include "history/replay/authors/impersonation.h"
 #include "history/replay/entries/entry_outcome.h"
 #include "history/replay/past_span.h"
@@ -110,7 +111,8 @@ static enum err identify(struct scanner *scanner, struct compliance_event *event
 static enum err read_record(
     struct scanner *scanner, const struct archive_entry *entry, struct compliance_event *event)
 {
-    const struct doc record = access_record_read(entry, &scanner->scratch);
+    const struct doc record =
+        session_arguments_read(entry, &scanner->compliance->query->keys, &scanner->scratch);
 
     event->change.revision = entry->revision - 1;
     event->is_erased = record.type == DOC_NULL;

@@ -128,20 +128,12 @@ static bool is_bookkeeping(const struct step *step)
                schema_list_has(notes, step->name));
 }
 
-static bool is_manifest(const struct step *step, const struct doc *value)
-{
-    return value != NULL && is_below(step->above, 1, "annotations") &&
-           (value->type == DOC_BINARY ||
-               (value->type == DOC_STRING && secret_may_be_manifest(doc_bytes(value))));
-}
-
-static bool is_secret(const struct walk *walk, const struct step *step, const struct doc *before,
-    const struct doc *after)
+static bool is_secret(const struct walk *walk, const struct step *step)
 {
     return walk->kind != NULL && walk->kind->builtin == KIND_SECRET && step != NULL &&
            (is_below(step, 0, "data") || is_below(step->above, 0, "data") ||
-               is_annotation(step, LAST_APPLIED) || is_manifest(step, before) ||
-               is_manifest(step, after) ||
+               (is_below(step->above, 1, "annotations") &&
+                   !secret_annotation_is_public(step->name)) ||
                ((walk->flags & DIFF_SECRET_ANNOTATIONS) &&
                    (is_below(step, 0, "metadata") || is_below(step, 1, "annotations") ||
                        is_below(step->above, 1, "annotations"))));
@@ -220,7 +212,7 @@ static void add(
         return;
     }
     CHECK(before != NULL || after != NULL);
-    field->is_hidden = !(walk->flags & DIFF_SECRETS) && is_secret(walk, step, before, after);
+    field->is_hidden = !(walk->flags & DIFF_SECRETS) && is_secret(walk, step);
     field->before = field->is_hidden && before != NULL ? size_of(walk, step, before) : before;
     field->after = field->is_hidden && after != NULL ? size_of(walk, step, after) : after;
 }

@@ -52,6 +52,7 @@ struct history_query {
     enum err (*open)(void *data, const struct schema_kind *kind, const struct object *object,
         struct arena *arena, struct doc *out_doc);
     struct secret_decrypter decrypter; /* For the parameters of policies; may be zeroed. */
+    struct secret_keys keys;           /* For the arguments of sessions; may be zeroed. */
     /* Decrypt `doc`, a document of `object`, as far as there are keys; may be NULL. */
     void (*decrypt)(void *data, const struct object *object, struct arena *arena, struct doc *doc);
     /* Whether the user may see this change; NULL: the user may see all. */

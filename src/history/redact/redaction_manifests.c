@@ -7,9 +7,9 @@
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "base/try.h"
 #include "log/purge.h"
-#include "writer/secret.h"
 
 static bool is_secret(const struct object_key *key)
 {
@@ -23,6 +23,16 @@ bool redaction_is_secret(struct bytes encoded)
     return object_key_decode(encoded, &key) == ERR_OK && is_secret(&key);
 }
 
+/* Before level 15, annotations may be unencrypted. Tools such as kapp store a manifest as JSON or
+ * YAML, or compressed and in base64: "H4sI", "UEsDB" and "eyJ" begin gzip data, zip data and a JSON
+ * object or JWT. */
+static bool may_be_manifest(struct bytes text)
+{
+    return (text_begins(text, "{") && !text_is(text, "{}")) || text_begins(text, "H4sI") ||
+           text_begins(text, "UEsDB") || text_begins(text, "eyJ") ||
+           text_contains(text, "kind: Secret");
+}
+
 /* A malformed payload had no effect, and is searched as far as it can be read. */
 static enum err add_manifests(struct redaction_pass *pass, struct bytes packed)
 {
@@ -30,7 +40,7 @@ static enum err add_manifests(struct redaction_pass *pass, struct bytes packed)
 
     string_walk_init(&walk, packed);
     while (string_walk_next(&walk)) {
-        if (!walk.is_key && !walk.is_binary && secret_may_be_manifest(walk.text)) {
+        if (!walk.is_key && !walk.is_binary && may_be_manifest(walk.text)) {
             TRY(value_set_add(&pass->redaction->values, walk.text));
         }
     }

@@ -637,13 +637,25 @@ static bool is_fork(struct bytes access)
            text_begins(pack_read_str(&reader, access.size), "/record/fork");
 }
 
-static enum err scan_access(struct scan *scan, const struct actor *actor, struct bytes body)
+static enum err scan_access(
+    struct scan *scan, const struct actor *actor, const uint8_t *salt, struct bytes body)
 {
-    struct redaction_masking masking = {.is_outside = !redaction_is_specific(scan->pass.redaction)};
+    struct redaction_masking masking = {
+        .uid = salt, .is_outside = !redaction_is_specific(scan->pass.redaction)};
     struct bytes who = text_format(
         &scan->pass.scratch, "%.*s from %.*s", TEXT_OF(actor->user), TEXT_OF(actor->source));
 
     TRY(redaction_mask(&scan->pass, body, &masking));
+    if (masking.is_partial && !masking.is_outside &&
+        scan->index > replay_index(scan->pass.replay)) {
+        /* The key of a session's arguments is in the state of its time. */
+        TRY(redaction_pass_catch_up(&scan->pass));
+        masking.is_partial = false;
+        TRY(redaction_mask(&scan->pass, body, &masking));
+    }
+    if (masking.is_partial && !masking.is_outside && masking.masked.size == 0) {
+        TRY(report(scan, (struct redaction_copy){.place = REDACTION_UNSEARCHED}));
+    }
     if (masking.masked.size > 0) {
         TRY(masking.is_outside ? report(scan, (struct redaction_copy){.place = REDACTION_OUTSIDE})
                                : add_bare_entry(scan, REDACTION_REQUEST));
@@ -693,7 +705,9 @@ static enum err on_entry(struct redaction_pass *pass, const struct archive_entry
     if (header.kind == COMMAND_PURGE || header.kind == COMMAND_REDACTION) {
         return scan_purge(scan, body, header.kind == COMMAND_REDACTION);
     }
-    return header.kind == COMMAND_ACCESS ? scan_access(scan, &header.actor, body) : ERR_OK;
+    return header.kind == COMMAND_ACCESS
+               ? scan_access(scan, &header.actor, entry->entry.body.base, body)
+               : ERR_OK;
 }
 
 /* -- Live objects ------------------------------------------------------------------------------ */

@@ -13,7 +13,9 @@
 #include "history/audit/audit_reader.h"
 #include "server/audit/audit_cursor.h"
 #include "server/data_dir.h"
+#include "server/history/secret_reader.h"
 #include "server/record_writer.h"
+#include "server/seal_file.h"
 
 enum {
     PAUSE_MIN_MS = 500,
@@ -41,6 +43,7 @@ struct audit_shipper {
     uint64_t saved; /* The saved cursor, or `from` if there is none. */
     uint64_t save_due_ms;
 
+    struct seal_keys roots;
     struct audit_reader reader;
     struct audit_batch batch;
     size_t sent;     /* Bytes of the batch that were accepted. */
@@ -166,8 +169,14 @@ static enum err read_batch(struct past_job *job, const struct past_log *log)
 {
     struct audit_shipper *shipper = LIST_ITEM(job, struct audit_shipper, reading);
     struct archive_floor floor;
-    enum err err = audit_reader_read(&shipper->reader, log, shipper->position, &shipper->batch);
+    struct secret_reader secrets;
+    enum err err;
 
+    secret_reader_init(&secrets, log, &shipper->roots);
+    shipper->reader.keys = secret_reader_keys(&secrets);
+    err = audit_reader_read(&shipper->reader, log, shipper->position, &shipper->batch);
+    shipper->reader.keys = (struct secret_keys){0};
+    secret_reader_deinit(&secrets);
     if (err != ERR_GONE) {
         return err;
     }
@@ -515,6 +524,8 @@ enum err audit_shipper_create(const struct audit_shipper_options *options,
     shipper->options = *options;
     shipper->reader.policy = options->policy;
     reset_reader(shipper);
+    /* The server reports a missing key elsewhere. Events then have masks in place of arguments. */
+    (void)!seal_file_load(options->env, options->dir, &shipper->roots, &(struct error){0});
     err = start(shipper, options, error);
     if (err != ERR_OK) {
         audit_shipper_destroy(&shipper);
@@ -546,6 +557,7 @@ void audit_shipper_destroy(struct audit_shipper **pointer)
     }
     record_writer_deinit(&shipper->writer);
     audit_reader_deinit(&shipper->reader);
+    seal_keys_deinit(&shipper->roots);
     buffer_deinit(&shipper->batch.lines);
     free(shipper);
 }

@@ -59,6 +59,7 @@ static enum err try_query(struct past_job *job, const struct past_log *log)
         .oldest_revision = &request->oldest_revision,
         .open = open_object,
         .decrypter = seal_keys_decrypter(request->roots),
+        .keys = secret_reader_keys(&context.reader),
         .decrypt = decrypt,
         .is_allowed = is_allowed,
         .is_overdue = is_overdue,

@@ -100,6 +100,11 @@ static const struct seal_key *find_key(void *data, const uint8_t id[SEAL_ID_SIZE
     return key;
 }
 
+struct secret_keys secret_reader_keys(struct secret_reader *reader)
+{
+    return (struct secret_keys){.find = find_key, .data = reader};
+}
+
 enum err secret_reader_open(void *data, const struct schema_kind *kind, const struct object *object,
     struct arena *arena, struct doc *out_doc)
 {
@@ -113,7 +118,7 @@ enum err secret_reader_open(void *data, const struct schema_kind *kind, const st
 void secret_reader_decrypt(
     void *data, const struct object *object, struct arena *arena, struct doc *doc)
 {
-    const struct secret_keys keys = {.find = find_key, .data = data};
+    const struct secret_keys keys = secret_reader_keys(data);
     struct doc opened;
 
     if (secret_open(&keys, object_uid(object), doc, arena, &opened) == ERR_OK) {

@@ -25,6 +25,9 @@ void secret_reader_init(
     struct secret_reader *reader, const struct past_log *log, const struct seal_keys *roots);
 void secret_reader_deinit(struct secret_reader *reader);
 
+/* The keys that the reader finds in its log. They are valid as long as the reader. */
+struct secret_keys secret_reader_keys(struct secret_reader *reader);
+
 /*
  * Decode an object; `data` is the reader. A Secret whose key is unavailable is returned as stored
  * in the log, which still shows what changed in it. Errors as object_doc_of().

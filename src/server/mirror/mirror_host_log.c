@@ -269,6 +269,9 @@ static enum err record_put(struct draft *draft, struct mirror_change **pointer)
             return ERR_UNAVAILABLE;
         }
         TRY(secret_close(key, change->uid, &doc, &draft->arena, &doc));
+        if (old != NULL) { /* Annotations that are not encrypted yet are no change. */
+            TRY(secret_close(key, change->uid, old, &draft->arena, &draft->old));
+        }
     }
     if (doc_is_equal(old, &doc)) {
         return ERR_OK;
@@ -461,7 +464,7 @@ void mirror_host_record(void *data)
     }
     if (now_ms < host->retry_ms) {
         wait_ms = host->retry_ms - now_ms;
-    } else if (view_level(view) < LEVEL_OLDEST) {
+    } else if (view_level(view) < LEVEL_0_12) {
         wait_ms = STARTING_MS;
     } else {
         wait_ms = record_due(host, view);

@@ -2,61 +2,26 @@
 #include "server/mirror/mirror_object.h"
 
 #include "base/auto.h"
-#include "base/base64.h"
 #include "base/text.h"
 #include "history/mirror/mirror_digest.h"
+#include "schema/apply/client_side_apply.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "schema/form.h"
 #include "schema/schema_decode.h"
-#include "security/pki.h"
 #include "state/mirror.h"
 #include "state/object_custom.h"
 #include "writer/secret.h"
 
-enum {
-    VALUE_MAX = 4 << 20,
-    /* Shorter Secret values are not searched for in annotations, where they could match by
-     * chance. */
-    SEARCHED_MIN = 4,
-    PRUNED_MAX = 8
-};
+enum { PRUNED_MAX = 8 };
 
 _Static_assert(MIRROR_OBJECT_KEY_SIZE == MIRROR_DIGEST_KEY_SIZE, "it is the same key");
 
-static bool contains(struct bytes text, struct bytes part)
+static void omit_value(
+    struct tree *tree, const uint8_t *key, struct bytes uid, struct doc_member *member)
 {
-    return part.size >= SEARCHED_MIN && memmem(text.base, text.size, part.base, part.size) != NULL;
-}
-
-/* Whether an annotation may contain the Secret's values. */
-static bool may_reveal(const struct doc_member *annotation, const struct doc *data)
-{
-    AUTO(pki_secret_deinit) struct buffer plain = {.size_max = VALUE_MAX};
-    struct bytes text;
-
-    if (annotation->value.type != DOC_STRING || annotation->value.count == 0) {
-        return false;
-    }
-    text = doc_bytes(&annotation->value);
-    if (text_is(doc_key(annotation), "kubectl.kubernetes.io/last-applied-configuration") ||
-        secret_may_be_manifest(text)) {
-        return true;
-    }
-    for (uint32_t i = 0; i < tree_count(data); i++) {
-        const struct doc *value = &data->members[i].value;
-
-        /* Skip the `namespace` value of a token Secret, which also occurs in harmless names. */
-        if (value->type != DOC_STRING || text_is(doc_key(&data->members[i]), "namespace")) {
-            continue;
-        }
-        buffer_clear(&plain);
-        if (contains(text, doc_bytes(value)) || base64_decode(doc_bytes(value), &plain) != ERR_OK ||
-            contains(text, buffer_bytes(&plain))) {
-            return true;
-        }
-    }
-    return false;
+    member->value = mirror_digest_of(tree, key, uid, doc_key(member),
+        member->value.type == DOC_STRING ? doc_bytes(&member->value) : bytes_of_string(""));
 }
 
 static void omit_values(struct tree *tree, const uint8_t *key, struct doc *secret)
@@ -68,15 +33,17 @@ static void omit_values(struct tree *tree, const uint8_t *key, struct doc *secre
     (void)doc_object_remove(secret, bytes_of_string("stringData"));
     data = tree_member(secret, "data");
     for (uint32_t i = 0; i < tree_count(annotations); i++) {
-        if (may_reveal(&annotations->members[i], data)) {
-            annotations->members[i].value = doc_text("{}");
+        struct doc_member *member = &annotations->members[i];
+
+        /* kubectl's annotation has to remain JSON. */
+        if (text_is(doc_key(member), CLIENT_SIDE_APPLY_ANNOTATION)) {
+            member->value = doc_text("{}");
+        } else if (!secret_annotation_is_public(doc_key(member))) {
+            omit_value(tree, key, uid, member);
         }
     }
     for (uint32_t i = 0; i < tree_count(data); i++) {
-        struct doc *value = &data->members[i].value;
-
-        *value = mirror_digest_of(tree, key, uid, doc_key(&data->members[i]),
-            value->type == DOC_STRING ? doc_bytes(value) : bytes_of_string(""));
+        omit_value(tree, key, uid, &data->members[i]);
     }
 }
 

@@ -24,6 +24,7 @@ import tempfile
 
 from tests.e2e.backup_history_test import CONFIGMAPS, wait_until_shipped, write
 from tests.e2e.copy.forger import drop_terms, forging
+from tests.e2e.copy.routes import every_route, exec_arguments
 from tests.e2e.retention import file_search
 from tests.e2e.server_group import TIMEOUT_S, Group, enter, expect, wait_for
 from tests.support import daemon, https, selection
@@ -513,7 +514,7 @@ def redaction(cluster):
 
 def secret_manifests(cluster):
     """As kapp does, an annotation has the Secret's manifest. The copy's files must not.
-    Without data, the annotation is stored unencrypted, as earlier releases always did."""
+    An annotation that is never encrypted stands in for those that earlier releases stored."""
     values = []
 
     def annotate(name, is_new=False, lines=0):
@@ -521,8 +522,8 @@ def secret_manifests(cluster):
         padding = "".join(f"  line-{one}: {'x' * 60}\n" for one in range(lines))
         manifest = (f"kind: Secret\nstringData:\n  password: {values[-1]}\n{padding}" if lines
                     else json.dumps({"stringData": {"password": values[-1]}}))
-        metadata = {"name": name, "annotations": {"kapp.k14s.io/original": manifest,
-                                                  "team": f"{team}-{len(values)}"}}
+        metadata = {"name": name, "annotations": {"reckon.dev/original": manifest,
+                                                  "reckon.dev/team": f"{team}-{len(values)}"}}
         with cluster.connect(1) as client:
             client.ask(*(("POST", SECRETS) if is_new else ("PUT", f"{SECRETS}/{name}")),
                        {"metadata": metadata})
@@ -876,8 +877,8 @@ def disk_rollback(cluster):
 def main():
     enter()
     for case in selection.chosen([same_answers, no_power, tampering, period, redaction,
-                                  secret_manifests, gap, restore, key_rotation, disk_rollback],
-                                 sys.argv[2:]):
+                                  secret_manifests, gap, restore, key_rotation, disk_rollback,
+                                  every_route, exec_arguments], sys.argv[2:]):
         with tempfile.TemporaryDirectory() as folder, Cluster(sys.argv[1], folder) as cluster:
             case(cluster)
 

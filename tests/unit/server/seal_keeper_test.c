@@ -59,6 +59,20 @@ TEST_WITH(the_leader_encrypts_plaintext_secrets, setup, teardown)
     assert_non_null(strstr(rig.out, "\"b2xk\""));
 }
 
+TEST_WITH(the_leader_encrypts_the_annotations_that_an_earlier_release_stored, setup, teardown)
+{
+    start();
+    reckon_rig_wait(&rig, "  0\n", "encryption", "list", DATA);
+    assert_int_equal(reckon_rig_run(&rig, "object", "put", "/secrets/default/old", "--value",
+                         "{\"metadata\":{\"annotations\":{\"note\":\"hunter2\"}}}", DATA),
+        0);
+    assert_int_equal(reckon_rig_stop(&rig, 1, SIGTERM), 0);
+    start();
+    reckon_rig_wait(&rig, "\"note\":\"sealed/1", "log", "show", "--show-changes", DATA);
+    assert_int_equal(reckon_rig_run(&rig, "object", "get", "/secrets/default/old", DATA), 0);
+    assert_non_null(strstr(rig.out, "\"hunter2\""));
+}
+
 /* A cluster without the API has no Secrets to encrypt. */
 TEST_WITH(a_server_without_an_api_creates_no_keys, setup, teardown)
 {

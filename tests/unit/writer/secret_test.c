@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "schema/builtin.h"
 #include "schema/tree.h"
+#include "state/level.h"
 #include "support/golden_file.h"
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
@@ -97,8 +98,7 @@ TEST_WITH(only_secret_values_are_encrypted, set_up, tear_down)
     assert_int_equal(doc_get(data, bytes_of_string("none"))->type, DOC_NULL);
     assert_true(tree_is_word(tree_text(&fixture->sealed, "type"), "Opaque"));
     assert_true(tree_is_word(tree_text(tree_at(&fixture->sealed, "metadata.labels"), "app"), "db"));
-    assert_true(
-        tree_is_word(tree_text(tree_at(&fixture->sealed, "metadata.annotations"), "note"), "x"));
+    assert_int_equal(tree_at(&fixture->sealed, "metadata.annotations.note")->type, DOC_BINARY);
 }
 
 TEST_WITH(encrypted_values_round_trip, set_up, tear_down)
@@ -154,12 +154,12 @@ static const struct doc *original_of(const struct doc *object)
     return tree_at(object, "metadata.annotations.original");
 }
 
-TEST_WITH(a_manifest_in_any_annotation_is_encrypted, set_up, tear_down)
+TEST_WITH(any_annotation_is_encrypted, set_up, tear_down)
 {
     struct fixture *fixture = *cmocka_state;
     const struct secret_keys keys = {.find = find_key, .data = fixture->key};
     const struct doc *object =
-        yaml_doc("{metadata: {annotations: {original: H4sIAAAA}}, data: {a: aHVudGVyMg==}}");
+        yaml_doc("{metadata: {annotations: {original: hunter2}}, data: {a: aHVudGVyMg==}}");
     const uint8_t *id = seal_key_id(fixture->key);
     struct tree tree = {.arena = &fixture->arena};
     const enum builtin kinds[] = {KIND_SECRET, KIND_CONFIG_MAP};
@@ -168,8 +168,9 @@ TEST_WITH(a_manifest_in_any_annotation_is_encrypted, set_up, tear_down)
         const struct schema_kind *kind = builtin_kind(kinds[i]);
         struct doc sealed, other;
 
-        assert_int_equal(
-            secret_close_any(kind, fixture->key, uid, object, &fixture->arena, &sealed), ERR_OK);
+        assert_int_equal(secret_close_any(kind, fixture->key, LEVEL_OLDEST, uid, object,
+                             &fixture->arena, &sealed),
+            ERR_OK);
         assert_int_equal(original_of(&sealed)->type, DOC_BINARY);
         assert_true(secret_is_sealed_any(kind, &sealed, id));
         assert_int_equal(
@@ -182,39 +183,57 @@ TEST_WITH(a_manifest_in_any_annotation_is_encrypted, set_up, tear_down)
         /* As an earlier release stored it. */
         other = tree_shallow(&tree, object);
         tree_set(&tree, &other, "data", *tree_at(&sealed, "data"));
-        assert_false(secret_is_sealed_any(kind, &other, id));
+        assert_true(secret_has_plain_annotation(&other));
+        assert_false(secret_has_plain_annotation(&sealed));
     }
 }
 
-TEST_WITH(a_secret_without_data_needs_no_key_for_a_manifest, set_up, tear_down)
+#define EMPTY_SECRET                                                                               \
+    "{metadata: {annotations: {original: password is hunter2, helm.sh/hook: test}}}"
+
+TEST_WITH(a_secret_without_data_is_encrypted_as_in_the_golden_file, set_up, tear_down)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = ARENA_MAX};
+    AUTO(buffer_deinit) struct buffer golden = golden_file_read("secret-annotations-15.bin");
+    struct fixture *fixture = *cmocka_state;
+    const struct doc *object = yaml_doc(EMPTY_SECRET);
+    struct doc opened;
+
+    assert_int_equal(
+        secret_close(fixture->key, uid, object, &fixture->arena, &fixture->sealed), ERR_OK);
+    assert_int_equal(doc_msgpack_encode(&fixture->sealed, DOC_WALK_AS_IS, &body), ERR_OK);
+    assert_true(bytes_are_equal(buffer_bytes(&golden), buffer_bytes(&body)));
+    assert_true(secret_is_sealed(&fixture->sealed, seal_key_id(fixture->key)));
+    assert_false(secret_is_sealed(&fixture->sealed, seal_key_id(fixture->other)));
+    assert_int_equal(open_with(fixture, fixture->key, uid, &opened), ERR_OK);
+    assert_true(doc_is_equal(&opened, object));
+}
+
+/* A leader of the previous release would delete its key. */
+TEST_WITH(a_secret_without_data_waits_for_the_level, set_up, tear_down)
 {
     struct fixture *fixture = *cmocka_state;
-    const struct doc *object = yaml_doc("{metadata: {annotations: {original: H4sIAAAA}}}");
+    const struct doc *object = yaml_doc(EMPTY_SECRET);
     struct doc sealed;
 
-    assert_int_equal(secret_close(fixture->key, uid, object, &fixture->arena, &sealed), ERR_OK);
+    assert_int_equal(secret_close_any(builtin_kind(KIND_SECRET), fixture->key, LEVEL_0_12 - 1, uid,
+                         object, &fixture->arena, &sealed),
+        ERR_OK);
     assert_true(doc_is_equal(&sealed, object));
     assert_true(secret_is_sealed(&sealed, seal_key_id(fixture->key)));
 }
 
-TEST_WITH(a_manifest_in_any_annotation_gets_a_placeholder, set_up, tear_down)
+TEST_WITH(all_but_public_annotations_get_a_placeholder, set_up, tear_down)
 {
-    static const char *const manifests[] = {"{\"stringData\":{\"password\":\"hunter2\"}}",
-        "apiVersion: v1\nkind: Secret\nstringData: {password: hunter2}\n", "H4sIAAAAAAAA",
-        "UEsDBBQACAAI", "eyJhbGciOiJub25lIn0.e30."};
     struct fixture *fixture = *cmocka_state;
-    struct tree tree = {.arena = &fixture->arena};
-    struct doc *annotations = tree_member(tree_member(&fixture->object, "metadata"), "annotations");
+    const struct doc *object = yaml_doc(EMPTY_SECRET);
     struct doc blank, filled;
 
-    for (size_t i = 0; i < sizeof manifests / sizeof manifests[0]; i++) {
-        tree_set(&tree, annotations, "original", doc_text(manifests[i]));
-        assert_int_equal(secret_blank(&fixture->object, &fixture->arena, &blank), ERR_OK);
-        assert_true(text_is(tree_text(tree_at(&blank, "metadata.annotations"), "original"), "{}"));
-        assert_true(text_is(tree_text(tree_at(&blank, "metadata.annotations"), "note"), "x"));
-        assert_int_equal(secret_fill(&blank, &fixture->object, &fixture->arena, &filled), ERR_OK);
-        assert_true(doc_is_equal(&filled, &fixture->object));
-    }
+    assert_int_equal(secret_blank(object, &fixture->arena, &blank), ERR_OK);
+    yaml_doc_assert(
+        tree_at(&blank, "metadata.annotations"), "{original: '{}', helm.sh/hook: test}");
+    assert_int_equal(secret_fill(&blank, object, &fixture->arena, &filled), ERR_OK);
+    assert_true(doc_is_equal(&filled, object));
 }
 
 /* A fork gets placeholders, which are later replaced by the real values. */
@@ -257,8 +276,8 @@ TEST_WITH(strings_of_other_resources_are_encrypted_as_in_the_golden_file, set_up
                  "Ready, message: all is well}]}}");
     struct doc opened;
 
-    assert_int_equal(
-        secret_close_any(kind, fixture->key, uid, object, &fixture->arena, &fixture->sealed),
+    assert_int_equal(secret_close_any(kind, fixture->key, LEVEL_NEWEST, uid, object,
+                         &fixture->arena, &fixture->sealed),
         ERR_OK);
     assert_int_equal(doc_msgpack_encode(&fixture->sealed, DOC_WALK_AS_IS, &body), ERR_OK);
     assert_true(bytes_are_equal(buffer_bytes(&golden), buffer_bytes(&body)));

@@ -22,6 +22,7 @@ enum err history_command_query_offline(const char *dir, const struct query_quest
     struct history_query history_query = {.log = &log,
         .flags = QUERY_ACTORS,
         .open = secret_reader_open,
+        .keys = secret_reader_keys(&reader),
         .decrypt = secret_reader_decrypt,
         .data = &reader};
     struct error ignored = {0};

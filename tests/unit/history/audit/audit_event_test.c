@@ -177,7 +177,7 @@ TEST_WITH(a_patch_is_derived_and_secret_values_are_hidden, setup, teardown)
 
     write_one(put("secrets", "key",
         "{metadata: {annotations: {kubectl.kubernetes.io/last-applied-configuration: aGlkZGVu,"
-        " kapp.k14s.io/original: '{\"kind\":\"Secret\",\"data\":{\"old\":\"aGlkZGVu\"}}'},"
+        " note: it is aGlkZGVu},"
         " managedFields: []}, data: {kept: aGlkZGVu, old: aGlkZGVu}}"));
     rig.origin = &origin;
     write_one(put("secrets", "key",

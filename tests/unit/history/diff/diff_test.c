@@ -143,17 +143,16 @@ TEST_WITH(a_whole_secret_hides_its_data_too, set_up, tear_down)
         "data.password: + 7 bytes");
 }
 
-TEST_WITH(a_manifest_in_an_annotation_of_a_secret_is_hidden, set_up, tear_down)
+TEST_WITH(all_but_public_annotations_of_a_secret_are_hidden, set_up, tear_down)
 {
     struct diff_rig *rig = *cmocka_state;
-    const char *before = "{\"metadata\":{\"annotations\":{\"a\":\"H4sIAA\",\"b\":\"x\"}}}";
-    const char *after = "{\"metadata\":{\"annotations\":{\"a\":\"x\",\"b\":\"z\"}}}";
-    const char *shown = "metadata.annotations.a: H4sIAA → x; metadata.annotations.b: x → z";
+    const char *before = "{\"metadata\":{\"annotations\":{\"a\":\"hunter\",\"helm.sh/b\":\"x\"}}}";
+    const char *after = "{\"metadata\":{\"annotations\":{\"a\":\"x\",\"helm.sh/b\":\"z\"}}}";
+    const char *shown =
+        "metadata.annotations.a: hunter → x; metadata.annotations[helm.sh/b]: x → z";
 
     assert_shown(rig, KIND_SECRET, 0, before, after,
-        "metadata.annotations.a: 6 bytes → 1 byte; metadata.annotations.b: x → z");
-    assert_shown(rig, KIND_SECRET, 0, after, before,
-        "metadata.annotations.a: 1 byte → 6 bytes; metadata.annotations.b: z → x");
+        "metadata.annotations.a: 6 bytes → 1 byte; metadata.annotations[helm.sh/b]: x → z");
     assert_shown(rig, KIND_SECRET, DIFF_SECRETS, before, after, shown);
     assert_shown(rig, KIND_CONFIG_MAP, 0, before, after, shown);
 }

@@ -37,18 +37,22 @@ TEST(a_digest_shows_only_that_a_value_changed)
     assert_false(bytes_are_equal(digest_of("a", "aHVudGVy"), digest_of("b", "aHVudGVy")));
 }
 
-TEST(annotations_that_may_hold_values_are_emptied)
+TEST(all_but_public_annotations_are_omitted)
 {
+    const struct doc *annotations;
     struct doc stored;
 
     assert_int_equal(
         convert(KIND_SECRET,
-            yaml_doc("{data: {a: aHVudGVy}, metadata: {annotations: {plain: my hunter, "
-                     "encoded: aHVudGVy, json: '{\"old\": 1}', packed: H4sIAAAA, owner: ann}}}"),
+            yaml_doc("{metadata: {annotations: {note: an old password, helm.sh/hook: test, "
+                     "kubectl.kubernetes.io/last-applied-configuration: '{\"a\": 1}'}}}"),
             &stored),
         ERR_OK);
-    yaml_doc_assert(tree_at(&stored, "metadata.annotations"),
-        "{plain: '{}', encoded: '{}', json: '{}', packed: '{}', owner: ann}");
+    annotations = tree_at(&stored, "metadata.annotations");
+    assert_true(text_begins(tree_text(annotations, "note"), MIRROR_OMITTED));
+    assert_true(text_is(tree_text(annotations, "helm.sh/hook"), "test"));
+    assert_true(
+        text_is(tree_text(annotations, "kubectl.kubernetes.io/last-applied-configuration"), "{}"));
 }
 
 TEST(unknown_fields_are_named_and_wrong_types_refused)

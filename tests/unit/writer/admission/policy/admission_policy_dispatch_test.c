@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "schema/builtin.h"
 #include "security/seal.h"
+#include "state/level.h"
 #include "support/admission_rig.h"
 #include "support/case_text.h"
 #include "unit/unit.h"
@@ -154,7 +155,7 @@ TEST_WITH(a_parameter_that_cannot_be_decrypted_denies_the_write, admission_rig_s
     struct doc encrypted;
 
     assert_int_equal(seal_key_create(id, secret, &key), ERR_OK);
-    assert_int_equal(secret_close_any(kind, key, uid,
+    assert_int_equal(secret_close_any(kind, key, LEVEL_NEWEST, uid,
                          yaml_doc("{metadata: {name: p, namespace: default}, data: {a: b}}"),
                          yaml_doc_arena(), &encrypted),
         ERR_OK);
