@@ -17,6 +17,7 @@
 #include "controllers/lookup.h"
 #include "controllers/pod_facts.h"
 #include "schema/builtin.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "schema/groups/autoscaling/scale.h"
 #include "schema/quantity.h"
@@ -412,6 +413,12 @@ static enum err reconcile_metrics(struct scaling *scaling)
         TRY(follow_metrics(scaling, &summary));
         return autoscaler_write_status(scaling);
     }
+    /* A user has started the target, and may stop it again before any sample arrives. */
+    if (scaling->target.replicas > 0 &&
+        condition_is_true(&scaling->doc, AUTOSCALER_SCALED_TO_ZERO)) {
+        scaling->desired = scaling->target.replicas;
+        return autoscaler_write_status(scaling);
+    }
     /* After an edit, clients would show a former metric's value for the one in its place. */
     return GET_COUNT(&scaling->doc, HorizontalPodAutoscaler.status.currentMetrics) > 0 &&
                    autoscaler_has_other_metrics(scaling)
@@ -473,7 +480,7 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 }
 
 const struct reactor autoscaler_reactor = {.name = "horizontal-pod-autoscaler",
-    .version = 11,
+    .version = 12,
     .simulation = REACTOR_LATE,
     .on_change = on_change,
     .measure = measure,

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "base/try.h"
+#include "schema/field/condition.h"
 #include "schema/field/field.h"
 #include "schema/groups/autoscaling/scale.h"
 #include "state/object_doc.h"
@@ -54,9 +55,23 @@ enum err autoscaler_reference_target(const struct view *view, const struct doc *
     return ERR_OK;
 }
 
+/* Releases up to 0.11.0 and Kubernetes up to 1.35 do not set the condition. Their status shows that
+ * they have just scaled the target to zero, or went on scaling while it was there. */
+static bool was_active_at_zero(const struct doc *autoscaler)
+{
+    const struct doc *active = condition_find(autoscaler, "ScalingActive");
+
+    return GET_INT(autoscaler, HorizontalPodAutoscaler.status.desiredReplicas) == 0 &&
+           (TEXT_IS(
+                condition_find(autoscaler, "AbleToScale"), Condition.reason, "SucceededRescale") ||
+               (GET_INT(autoscaler, HorizontalPodAutoscaler.status.currentReplicas) == 0 &&
+                   active != NULL && !TEXT_IS(active, Condition.reason, "ScalingDisabled")));
+}
+
+/* kubernetes: reconcileAutoscaler in pkg/controller/podautoscaler/horizontal.go. */
 bool autoscaler_reference_is_disabled(
     const struct doc *autoscaler, const struct scale_target *target)
 {
-    return target->replicas == 0 &&
-           GET_INT(autoscaler, HorizontalPodAutoscaler.spec.minReplicas) != 0;
+    return target->replicas == 0 && !condition_is_true(autoscaler, AUTOSCALER_SCALED_TO_ZERO) &&
+           !was_active_at_zero(autoscaler);
 }

@@ -14,6 +14,8 @@
 #include "schema/tree.h"
 #include "state/view.h"
 
+#define AUTOSCALER_SCALED_TO_ZERO "ScaledToZero" /* The type of a condition. */
+
 struct scale_target {
     const struct object *object; /* NULL: it does not exist, or has no scale subresource. */
     const struct schema_kind *kind;
@@ -32,7 +34,7 @@ const struct schema_kind *autoscaler_reference_kind(
 MUST_USE enum err autoscaler_reference_target(const struct view *view, const struct doc *autoscaler,
     struct arena *arena, struct scale_target *out_target);
 
-/* Whether the target has zero replicas although minReplicas is higher, which disables the HPA. */
+/* Whether somebody else has scaled the target to zero, which disables the HPA. */
 bool autoscaler_reference_is_disabled(
     const struct doc *autoscaler, const struct scale_target *target);
 

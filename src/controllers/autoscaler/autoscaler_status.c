@@ -144,7 +144,7 @@ static bool have_metrics_changed(const struct scaling *scaling)
 static struct doc merge_conditions(struct scaling *scaling)
 {
     static const char *const types[] = {
-        "AbleToScale", "ScalingActive", "ScalingLimited", MEMORY, NULL};
+        "AbleToScale", "ScalingActive", "ScalingLimited", MEMORY, AUTOSCALER_SCALED_TO_ZERO, NULL};
     struct doc conditions = doc_array();
 
     for (const char *const *type = types; *type != NULL; type++) {
@@ -157,6 +157,24 @@ static struct doc merge_conditions(struct scaling *scaling)
     }
     status_condition_keep_others(&scaling->tree, &scaling->doc, types, &conditions);
     return conditions;
+}
+
+/* Unlike in Kubernetes, the condition also becomes false when a user starts the target, and an HPA
+ * that has never scaled to zero does not get it. */
+static void set_zero_condition(struct scaling *scaling)
+{
+    const int64_t replicas = scaling->is_scaled ? scaling->desired : scaling->target.replicas;
+
+    if (scaling->target.object == NULL) {
+        return;
+    }
+    if (replicas == 0 && !autoscaler_reference_is_disabled(&scaling->doc, &scaling->target)) {
+        autoscaler_set_condition(scaling, AUTOSCALER_SCALED_TO_ZERO, true, "ScaledToZero",
+            doc_text("the HPA controller scaled the workload to zero"));
+    } else if (condition_is_true(&scaling->doc, AUTOSCALER_SCALED_TO_ZERO)) {
+        autoscaler_set_condition(scaling, AUTOSCALER_SCALED_TO_ZERO, false, "NotScaledToZero",
+            doc_text("the HPA controller did not scale the workload to zero"));
+    }
 }
 
 enum err autoscaler_write_status(struct scaling *scaling)
@@ -179,6 +197,7 @@ enum err autoscaler_write_status(struct scaling *scaling)
         autoscaler_set_condition(
             scaling, MEMORY, true, "Recorded", autoscaler_memory_write(tree, &scaling->memory));
     }
+    set_zero_condition(scaling);
     SET_FIELD(tree, &status, HorizontalPodAutoscalerStatus.conditions, merge_conditions(scaling));
     if (measured == NULL || (scaling->target.object != NULL && have_metrics_changed(scaling))) {
         SET_FIELD(tree, &status, HorizontalPodAutoscalerStatus.currentMetrics, scaling->metrics);

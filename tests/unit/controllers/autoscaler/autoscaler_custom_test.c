@@ -132,6 +132,77 @@ TEST_WITH(an_empty_queue_scales_to_zero, setup, teardown)
         "sample has arrived in the last 90 s");
 }
 
+static void scale_to_zero(void)
+{
+    put_target(1);
+    put_autoscaler(AT_ONCE "minReplicas: 0, ", QUEUE("a"));
+    put_samples(0, MISSING, 0);
+    assert_replicas(0);
+    assert_status("conditions.4.type", "ScaledToZero");
+    assert_status("conditions.4.status", "True");
+}
+
+TEST_WITH(a_higher_minimum_starts_what_the_autoscaler_has_stopped, setup, teardown)
+{
+    scale_to_zero();
+    put_autoscaler(AT_ONCE "minReplicas: 2, ", QUEUE("a"));
+    assert_replicas(2);
+    assert_status("conditions.4.status", "False");
+    assert_status("conditions.4.reason", "NotScaledToZero");
+}
+
+TEST_WITH(what_a_user_has_stopped_stays_stopped, setup, teardown)
+{
+    scale_to_zero();
+    put_target(2);
+    put_samples(20, MISSING, 0);
+    put_target(0);
+    for (int i = 0; i < 3; i++) {
+        put_samples(50, MISSING, 0);
+        assert_replicas(0);
+        assert_status("conditions.1.reason", "ScalingDisabled");
+    }
+}
+
+TEST_WITH(what_a_user_stops_while_metrics_fail_stays_stopped, setup, teardown)
+{
+    put_target(1);
+    put_autoscaler(AT_ONCE "minReplicas: 0, ", QUEUE("a"));
+    crew_rig_wait(&rig, AUTOSCALER_SAMPLE_LIFE_MS + SYNC_MS);
+    assert_status("conditions.1.reason", "FailedGetExternalMetric");
+    put_target(0);
+    put_samples(50, MISSING, 0);
+    assert_replicas(0);
+}
+
+/* Without its last condition, the status is the one that 0.11.0 writes. */
+static void drop_zero_condition(void)
+{
+    struct doc autoscaler = crew_rig_get(&rig, HPA, "web");
+    struct doc conditions = *GET(&autoscaler, HorizontalPodAutoscaler.status.conditions);
+    struct doc status = *GET(&autoscaler, Object.status);
+    struct tree tree = {.arena = &rig.arena};
+
+    assert_int_equal(conditions.count, 5);
+    conditions.count--;
+    SET_FIELD(&tree, &status, HorizontalPodAutoscalerStatus.conditions, conditions);
+    SET_FIELD(&tree, &autoscaler, Object.status, status);
+    crew_rig_put_doc(&rig, schema_kind_named(bytes_of_string(HPA)), autoscaler);
+}
+
+TEST_WITH(what_an_earlier_release_has_stopped_is_started_again, setup, teardown)
+{
+    scale_to_zero();
+    assert_status("conditions.0.reason", "SucceededRescale");
+    drop_zero_condition();
+    put_samples(0, MISSING, 0);
+    put_samples(0, MISSING, 0);
+    assert_status("conditions.0.reason", "ReadyForNewScale");
+    drop_zero_condition();
+    put_samples(25, MISSING, 0);
+    assert_replicas(3);
+}
+
 TEST_WITH(a_sample_must_be_newer_than_the_last_scaling, setup, teardown)
 {
     put_target(10);
