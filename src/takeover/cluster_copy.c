@@ -81,8 +81,8 @@ bool cluster_copy_is_unused(const struct doc *object, struct bytes field)
 {
     const struct doc *value = doc_get(object, field);
 
-    return text_is(field, "status") && value != NULL && value->type == DOC_OBJECT &&
-           value->count == 0;
+    return text_begins(field, "status.") ||
+           (text_is(field, "status") && value != NULL && value->type == DOC_OBJECT);
 }
 
 bool cluster_copy_is_dispensable(const struct object_key *key, const struct doc *object)
@@ -108,7 +108,9 @@ static enum err pack(struct reading *reading, const struct doc *object, struct o
     issues_init(&unknown, arena);
     TRY(schema_decode(kind->object, object, arena, &doc, &unknown, error));
     for (uint32_t i = 0; i < unknown.count; i++) {
-        if (!cluster_copy_is_unused(object, unknown.items[i].field)) {
+        /* A full list may hide a field that is not part of the status. */
+        if (!cluster_copy_is_unused(object, unknown.items[i].field) ||
+            unknown.count == ISSUES_MAX) {
             return error_set(error, ERR_UNSUPPORTED, "reckon does not know the field %.*s",
                 TEXT_OF(unknown.items[i].field));
         }

@@ -32,7 +32,7 @@ struct cluster_copy {
     } known;
 };
 
-/* Whether an unknown field may be dropped: newer versions add an empty status to some kinds. */
+/* Whether an unknown field may be dropped: it is part of the status, which its writer restores. */
 bool cluster_copy_is_unused(const struct doc *object, struct bytes field);
 
 /* Whether an object of an unknown kind may be dropped, because Kubernetes creates it by itself. */

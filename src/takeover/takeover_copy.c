@@ -6,7 +6,6 @@
 
 #include "agent/images/folder_linux.h"
 #include "base/auto.h"
-#include "base/kubernetes_version.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "schema/field/field.h"
@@ -17,7 +16,10 @@
 #include "takeover/migration.h"
 #include "takeover/well_known.h"
 
-enum { MINOR_MIN = 34, MINOR_MAX = KUBERNETES_MINOR + 1, HOST_NAMES_SIZE_MAX = 4096 };
+enum {
+    TESTED_MINOR = 34, /* The version of Kubernetes that tests/kubeadm takes over. */
+    HOST_NAMES_SIZE_MAX = 4096
+};
 
 /* -- Settings ---------------------------------------------------------------------------------- */
 
@@ -108,15 +110,10 @@ static enum err check_version(struct migration *migration)
     uint64_t minor = 0;
 
     (void)text_read_uint(tree_text(&migration->api.response, "minor"), &minor);
-    if (err == ERR_OK && (minor < MINOR_MIN || minor > MINOR_MAX)) {
+    if (err == ERR_OK && minor != TESTED_MINOR) {
         findings_add(&migration->findings, FINDING_BLOCKER,
-            "Kubernetes %.*s is not supported, only 1.%d to 1.%d", TEXT_OF(version), MINOR_MIN,
-            MINOR_MAX);
-    } else if (minor > KUBERNETES_MINOR) {
-        findings_add(&migration->findings, FINDING_DIFFERENCE,
-            "reckon serves Kubernetes 1.%d, so kubelets of 1.%" PRIu64
-            " will be newer than their API server",
-            KUBERNETES_MINOR, minor);
+            "Kubernetes %.*s is not supported: a takeover has been tested only with 1.%d",
+            TEXT_OF(version), TESTED_MINOR);
     }
     return err;
 }
