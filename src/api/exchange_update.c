@@ -11,6 +11,7 @@
 #include "schema/builtin.h"
 #include "state/object_custom.h"
 #include "state/object_doc.h"
+#include "writer/metadata.h"
 
 /* -- Writing ----------------------------------------------------------------------------------- */
 
@@ -158,6 +159,20 @@ static bool needs_migration(const struct schema_kind *kind, const struct object 
            !text_is(object_custom_version(object), kind->custom->storage->version);
 }
 
+/* As in Kubernetes, a PUT loses repeated owner references before field management and admission. */
+static bool merge_owners(struct exchange *exchange)
+{
+    struct tree tree = {.arena = &exchange->arena};
+    const struct bytes warning = metadata_merge_owners(&tree, &exchange->doc, false);
+
+    if (tree.err != ERR_OK) {
+        exchange_fail_err(exchange, tree.err);
+    } else if (warning.size > 0) {
+        exchange_warn(exchange, warning);
+    }
+    return tree.err == ERR_OK;
+}
+
 /* exchange->doc is what the client wants: make a command of it, and propose that. */
 static void change_object(
     struct exchange *exchange, const struct object *object, const struct doc *old)
@@ -256,7 +271,7 @@ static void on_object_read(struct exchange *exchange)
         if (!exchange_apply_patch(exchange, &old)) {
             return;
         }
-    } else if (!read_wanted(exchange, &raw)) {
+    } else if (!read_wanted(exchange, &raw) || !merge_owners(exchange)) {
         return;
     }
     change_object(exchange, object, &old);

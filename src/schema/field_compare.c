@@ -128,25 +128,31 @@ static void compare_members(struct tree *tree, const struct field_shape *shape,
     }
 }
 
-/* Elements of the same name on both sides; of several with one name only all or none count. */
+/* Elements of the same name on both sides. Several with one name count as one value without fields,
+ * which a single element replaces as if it were new (structured-merge-diff, visitListItems in
+ * typed/compare.go). */
 static void compare_runs(struct tree *tree, const struct field_shape *shape, struct bytes key,
     const struct elements *before, const struct elements *after, struct field_node out[NODES])
 {
     struct field_shape below = field_shape_of_element(shape);
     struct field_node node[NODES] = {field_node_empty(), field_node_empty(), field_node_empty()};
+    const struct doc *old = before->count == 1 ? before->items[0].value : NULL;
+    const struct doc *new = after->count == 1 ? after->items[0].value : NULL;
     bool is_same = before->count == after->count;
 
     if (before->count <= 1 && after->count <= 1) {
-        compare_below(tree, &below, key, before->count == 0 ? NULL : before->items[0].value,
-            after->count == 0 ? NULL : after->items[0].value, out);
+        compare_below(tree, &below, key, old, new, out);
         return;
+    }
+    if (old != NULL || new != NULL) {
+        compare(tree, &below, old, new, node);
     }
     for (uint32_t i = 0; is_same && i < before->count; i++) {
         is_same = doc_is_equal(before->items[i].value, after->items[i].value);
     }
-    node[ADDED].is_member = before->count == 0;
-    node[REMOVED].is_member = after->count == 0;
-    node[MODIFIED].is_member = before->count > 0 && after->count > 0 && !is_same;
+    node[ADDED].is_member |= before->count <= 1;
+    node[REMOVED].is_member |= after->count <= 1;
+    node[MODIFIED].is_member = before->count > 1 && after->count > 1 && !is_same;
     for (unsigned i = 0; i < NODES; i++) {
         field_node_add(tree, &out[i], key, &node[i]);
     }

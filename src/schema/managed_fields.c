@@ -336,8 +336,8 @@ static void note_update(struct tree *tree, struct managers *managers,
                     .set = changed});
         }
     } else {
-        set = field_set_union(tree, &self->set, &changed);
-        set = field_set_difference(tree, &set, &comparison.removed);
+        set = field_set_difference(tree, &self->set, &comparison.removed);
+        set = field_set_union(tree, &set, &changed);
         if (writer->dates_ownership ? !doc_is_equal(&set, &self->set)
                                     : !field_set_is_empty(&changed)) {
             self->time = writer->now;

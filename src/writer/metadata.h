@@ -25,6 +25,10 @@ struct metadata {
  * ownerReferences, finalizers and managedFields are kept. */
 void metadata_set(struct tree *tree, struct doc *object, const struct metadata *metadata);
 
+/* Remove each owner reference that equals an earlier one. Returns a warning for the client, which
+ * is empty if there was none. `is_mutated`: mutating admission has run. */
+struct bytes metadata_merge_owners(struct tree *tree, struct doc *object, bool is_mutated);
+
 /* Set the resourceVersion of an object that has been through metadata_set(). */
 void metadata_set_revision(struct tree *tree, struct doc *object, uint64_t revision);
 

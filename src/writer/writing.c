@@ -260,6 +260,15 @@ static void bring_forward(struct writing *writing, uint32_t first)
     writing->operations[first] = last;
 }
 
+static void merge_owners(struct writing *writing, struct doc *object, bool is_mutated)
+{
+    const struct bytes warning = metadata_merge_owners(&writing->tree, object, is_mutated);
+
+    if (warning.size > 0 && writing->source.caller.on_warning != NULL) {
+        writing->source.caller.on_warning(writing->source.data, warning);
+    }
+}
+
 enum err writing_create(struct writing *writing, const struct schema_kind *kind, struct doc *object)
 {
     static const struct writing_past nothing;
@@ -278,8 +287,10 @@ enum err writing_create_again(struct writing *writing, const struct schema_kind 
 
     TRY(begin_object(writing, kind, past, object, &uid));
     TRY(schema_default(kind->object, object, writing->source.arena));
+    merge_owners(writing, object, false);
     TRY(field_manager_update(&writing->tree, kind, &writing->field_manager, NULL, object));
     TRY(admission_write_mutate_new(&chain, &admission, is_named));
+    merge_owners(writing, object, true);
     /* A restored object was prepared before, but a namespace may have lost its finalizer since. */
     if (ratchet_restored_version(writing) == NULL || kind->builtin == KIND_NAMESPACE) {
         (void)admission_prepare(&writing->tree, writing->source.view, kind, NULL, NULL, object);
@@ -469,6 +480,7 @@ static enum err complete_change(
     prepare_change(writing, change, &held, object);
     keep_manager_order(writing, change, object); /* Webhooks are not called for a heartbeat. */
     TRY(mutate_change(&chain, &admission, change, &held));
+    merge_owners(writing, object, true);
     TRY(admission_rules_apply(&admission));
     TRY(check_change(writing, change, &held, object));
     TRY(admission_rules_check(&admission));

@@ -23,6 +23,8 @@
   - '^stores \S+ \S+ \S+=(\[\]|\{\}|"1024Mi") => .metadata.generation'
   - '^(accepts|causes) \S+ apply\S* \S+=(\[\]|\{\}|"1024Mi"|"") => (409|422, not 409|lacks .*Conflict)'
   - '^owners \S+ apply\S* \S+="" '
+  # Removing a map's only key leaves an empty map, here inside an atomic list.
+  - '^owners EndpointSlice/\S+ \S+ endpoints\.\d+\.deprecatedTopology\.a="<removed>" '
   - '^(accepts|causes) CustomResourceDefinition/\S+ \S+ \S+openAPIV3Schema\.\S+=(\[\]|\{\}) '
   - '^accepts \S+ \S+ \S+\.(policies=\[\]|overhead=\{\}|resources.claims=\[\]|ownerReferences=\[\]|finalizers=\[\]) '
   - '^accepts \S+ \S+ \S+=\[\] => 422 .*: Forbidden: '

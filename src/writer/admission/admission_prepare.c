@@ -87,6 +87,20 @@ static void prepare_slice(struct tree *tree, struct doc *slice)
     }
 }
 
+/* Kubernetes never shows this field of an ExternalName Service. An invalid value stays, so that
+ * validation refuses it. */
+static void prepare_service(struct tree *tree, struct doc *service)
+{
+    if (TEXT_IS(service, Service.spec.type, "ExternalName") &&
+        (TEXT_IS(service, Service.spec.internalTrafficPolicy, "Cluster") ||
+            TEXT_IS(service, Service.spec.internalTrafficPolicy, "Local"))) {
+        struct doc spec = tree_shallow(tree, GET(service, Service.spec));
+
+        (void)doc_object_remove(&spec, bytes_of_string("internalTrafficPolicy"));
+        SET_FIELD(tree, service, Service.spec, spec);
+    }
+}
+
 /* Keep only the name of each Secret reference. */
 static void prepare_service_account(struct tree *tree, struct doc *object)
 {
@@ -152,6 +166,8 @@ bool admission_prepare(struct tree *tree, const struct view *view, const struct 
     } else if (kind->builtin == KIND_ENDPOINT_SLICE) {
         prepare_slice(tree, object);
         return false;
+    } else if (kind->builtin == KIND_SERVICE && part == NULL) {
+        prepare_service(tree, object);
     } else if (kind->builtin == KIND_JOB && old != NULL && part == NULL &&
                !HAS(object, Object.metadata.labels)) {
         tree_fill(tree, tree_member(object, "metadata"), "labels",

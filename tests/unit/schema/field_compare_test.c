@@ -69,6 +69,10 @@ static void differences_are_told_apart(void **cmocka_state)
     assert_doc(fixture, &comparison.removed, "{\"f:data\":{\"f:y\":{}},\"f:immutable\":{}}");
 }
 
+#define ELEMENT_A(fields) "{\"f:env\":{\"k:{\\\"name\\\":\\\"A\\\"}\":{" fields "}}}"
+#define REPEATED ELEMENT_A("")
+#define SINGLE ELEMENT_A("\".\":{},\"f:name\":{},\"f:value\":{}")
+
 static void elements_with_one_name_count_together(void **cmocka_state)
 {
     struct fixture *fixture = *cmocka_state;
@@ -80,7 +84,16 @@ static void elements_with_one_name_count_together(void **cmocka_state)
         fixture, "{\"env\":[{\"name\":\"A\",\"value\":\"1\"},{\"name\":\"A\",\"value\":\"3\"}]}");
 
     field_compare(&fixture->tree, spec, &before, &after, &comparison);
-    assert_doc(fixture, &comparison.modified, "{\"f:env\":{\"k:{\\\"name\\\":\\\"A\\\"}\":{}}}");
+    assert_doc(fixture, &comparison.modified, REPEATED);
+
+    after = parse(fixture, "{\"env\":[{\"name\":\"A\",\"value\":\"1\"}]}");
+    field_compare(&fixture->tree, spec, &before, &after, &comparison);
+    assert_doc(fixture, &comparison.removed, REPEATED);
+    assert_doc(fixture, &comparison.added, SINGLE);
+    field_compare(&fixture->tree, spec, &after, &before, &comparison);
+    assert_doc(fixture, &comparison.removed, SINGLE);
+    assert_doc(fixture, &comparison.added, REPEATED);
+    assert_doc(fixture, &comparison.modified, "{}");
 }
 
 static void what_is_applied_is_a_set(void **cmocka_state)

@@ -168,6 +168,22 @@ TEST_WITH(validation_errors_are_reported, setup, teardown)
     assert_int_equal(one.writing.count, 0);
 }
 
+TEST_WITH(identical_owner_references_are_merged, setup, teardown)
+{
+#define OWNER(more) "{apiVersion: v1, kind: Node, name: a, uid: a" more "}"
+#define OWNED(owners) "{metadata: {name: m, ownerReferences: [" owners "]}}"
+#define CONTROLLER OWNER(", controller: true")
+    assert_int_equal(create(KIND_NAMESPACE, OWNED(CONTROLLER "," OWNER("") "," CONTROLLER "," OWNER(
+                                                ", controller: false") "," OWNER(""))),
+        ERR_OK);
+    assert_int_equal(tree_count(tree_at(&one.object, "metadata.ownerReferences")), 3);
+    assert_true(
+        tree_is_true(tree_at(&one.object, "metadata.ownerReferences")->elements, "controller"));
+    assert_int_equal(create(KIND_NAMESPACE, OWNED(CONTROLLER "," OWNER(
+                                                ", controller: true, blockOwnerDeletion: true"))),
+        ERR_INVALID);
+}
+
 TEST_WITH(nothing_is_created_in_a_missing_namespace, setup, teardown)
 {
     static const char map[] = "{metadata: {name: m, namespace: elsewhere}}";

@@ -44,3 +44,12 @@ TEST(a_stored_claim_keeps_its_one_source_field)
     check(KIND_PERSISTENT_VOLUME_CLAIM, ODD, ODD, ODD);
     check(KIND_PERSISTENT_VOLUME_CLAIM, NULL, ODD, "{spec: {}}");
 }
+
+TEST(an_external_name_has_no_internal_traffic_policy)
+{
+#define SERVICE(type, policy) "{spec: {type: " type ", internalTrafficPolicy: " policy "}}"
+    check(KIND_SERVICE, NULL, SERVICE("ExternalName", "Cluster"), "{spec: {type: ExternalName}}");
+    check(KIND_SERVICE, NULL, SERVICE("ExternalName", "Local"), "{spec: {type: ExternalName}}");
+    check(KIND_SERVICE, NULL, SERVICE("ExternalName", "Odd"), SERVICE("ExternalName", "Odd"));
+    check(KIND_SERVICE, NULL, SERVICE("ClusterIP", "Local"), SERVICE("ClusterIP", "Local"));
+}
