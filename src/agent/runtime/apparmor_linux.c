@@ -14,6 +14,9 @@
 #define PROFILES_PATH "kernel/security/apparmor/profiles" /* Below /sys. */
 /* Under no_new_privs, crun can only stack a profile on its own. */
 #define STACKED_WITH_CRUN "crun//&" APPARMOR_DEFAULT_PROFILE
+/* With kernel.apparmor_restrict_unprivileged_unconfined, the label of an exec by a runtime that has
+ * no profile of its own. */
+#define STACKED_WITH_UNCONFINED APPARMOR_DEFAULT_PROFILE "//&unconfined"
 
 enum { FILE_MAX = 16 << 20, PARSER_TIMEOUT_MS = 60000 };
 
@@ -31,9 +34,11 @@ static const char DEFAULT_RULES[] =
     "  signal (receive),\n"
     "  signal (send) peer=" APPARMOR_DEFAULT_PROFILE ",\n"
     "  signal (send) peer=" STACKED_WITH_CRUN ",\n"
+    "  signal (send) peer=" STACKED_WITH_UNCONFINED ",\n"
     "  ptrace (readby, tracedby),\n"
     "  ptrace (read, trace) peer=" APPARMOR_DEFAULT_PROFILE ",\n"
     "  ptrace (read, trace) peer=" STACKED_WITH_CRUN ",\n"
+    "  ptrace (read, trace) peer=" STACKED_WITH_UNCONFINED ",\n"
     "  deny /proc/* w,\n"
     "  deny /proc/{[^0-9s]*,s[^y]*,sysvipc}/** w,\n"
     "  deny /proc/sys/[^k]** w,\n"

@@ -97,6 +97,28 @@ TEST_WITH(without_apparmor_only_requested_profiles_are_an_error, set_up, tear_do
     assert_non_null(strstr(CHOOSE(LOCALHOST, .apparmor_profile = "my profile"), "not enabled"));
 }
 
+/* The kernel stacks the profile of an exec on "unconfined", or on that of crun. */
+TEST_WITH(a_container_may_signal_and_trace_each_label_of_its_processes, set_up, tear_down)
+{
+    static const char *const rules[] = {"signal (send)", "ptrace (read, trace)"};
+    static const char *const labels[] = {
+        "reckon-default", "crun//&reckon-default", "reckon-default//&unconfined"};
+    struct buffer text = {.size_max = 1 << 20};
+    char path[FOLDER_PATH_MAX], rule[128];
+
+    assert_int_equal(apparmor_load_default(&apparmor, &error), ERR_OK);
+    assert_int_equal(folder_path(path, &error, "%s/reckon-default.apparmor", dir), ERR_OK);
+    assert_int_equal(folder_read(path, &text, &error), ERR_OK);
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+        for (size_t k = 0; k < sizeof labels / sizeof *labels; k++) {
+            (void)snprintf(rule, sizeof rule, "  %s peer=%s,\n", rules[i], labels[k]);
+            assert_non_null(memmem(text.base, text.size, rule, strlen(rule)));
+        }
+    }
+    assert_null(memmem(text.base, text.size, "peer=unconfined", strlen("peer=unconfined")));
+    buffer_deinit(&text);
+}
+
 TEST_WITH(apparmor_parser_compiles_the_default_profile, set_up, tear_down)
 {
     char real[256];
