@@ -367,15 +367,9 @@ enum err folder_list(const char *path, folder_name_fn on_name, void *data, struc
         return folder_fail(error, "list", path);
     }
     for (int i = 0; i < count; i++) {
-        if (count <= FOLDER_NAMES_MAX) {
-            on_name(data, names[i]->d_name);
-        }
+        on_name(data, names[i]->d_name);
         free(names[i]);
     }
     free(names);
-    if (count > FOLDER_NAMES_MAX) {
-        return error_set(
-            error, ERR_TOO_MANY, "list %s: more than %d entries", path, FOLDER_NAMES_MAX);
-    }
     return ERR_OK;
 }

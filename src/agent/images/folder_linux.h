@@ -47,8 +47,7 @@ MUST_USE enum err folder_remove_at(int dir, const char *name, struct error *erro
 bool folder_has(const char *path);
 
 /* Call `on_name` for each name in the folder but "." and "..", in byte order; a name that begins
- * with a dot is left out. ERR_NOT_FOUND, ERR_TOO_MANY beyond FOLDER_NAMES_MAX. */
-#define FOLDER_NAMES_MAX 65536
+ * with a dot is left out. ERR_NOT_FOUND. */
 typedef void (*folder_name_fn)(void *data, const char *name);
 MUST_USE enum err folder_list(
     const char *path, folder_name_fn on_name, void *data, struct error *error);

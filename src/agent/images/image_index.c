@@ -43,19 +43,19 @@ static enum err read_record(
         err = error_set(error, ERR_MALFORMED, "id: not a digest");
     }
     if (err == ERR_OK) {
-        err = read_list(doc, "names", IMAGE_INDEX_NAMES_MAX, arena, &out->names, error);
+        err = read_list(doc, "names", DOC_COUNT_MAX, arena, &out->names, error);
     }
     if (err == ERR_OK) {
-        err = read_list(doc, "digests", IMAGE_INDEX_NAMES_MAX, arena, &out->digests, error);
+        err = read_list(doc, "digests", DOC_COUNT_MAX, arena, &out->digests, error);
     }
     if (err == ERR_OK) {
         err = read_list(doc, "layers", MANIFEST_LAYERS_MAX, arena, &out->layers, error);
     }
     if (err == ERR_OK) {
-        err = read_list(doc, "secrets", IMAGE_INDEX_NAMES_MAX, arena, &out->secrets, error);
+        err = read_list(doc, "secrets", DOC_COUNT_MAX, arena, &out->secrets, error);
     }
     if (err == ERR_OK) {
-        err = read_list(doc, "platforms", IMAGE_INDEX_NAMES_MAX, arena, &out->platforms, error);
+        err = read_list(doc, "platforms", DOC_COUNT_MAX, arena, &out->platforms, error);
     }
     for (size_t i = 0; err == ERR_OK && out->layers[i] != NULL; i++) {
         if (!reference_is_digest(bytes_of_string(out->layers[i]))) {
@@ -86,10 +86,6 @@ enum err image_index_decode(
     images = doc_lookup(&doc, "images");
     if (images == NULL || images->type != DOC_ARRAY) {
         return error_set(error, ERR_MALFORMED, "image index: the array of images is missing");
-    }
-    if (images->count > IMAGE_INDEX_COUNT_MAX) {
-        return error_set(
-            error, ERR_TOO_BIG, "image index: more than %d images", IMAGE_INDEX_COUNT_MAX);
     }
     index.records = arena_alloc_array(arena, images->count, sizeof *index.records);
     if (index.records == NULL) {
@@ -249,9 +245,6 @@ static enum err add(struct arena *arena, const char *text, const char *const **l
     if (has(*list, text)) {
         return ERR_OK;
     }
-    if (count >= IMAGE_INDEX_NAMES_MAX) {
-        return ERR_TOO_MANY;
-    }
     longer = arena_alloc_array(arena, count + 2, sizeof *longer);
     copy = c_string_of(arena, bytes_of_string(text));
     if (longer == NULL || copy == NULL) {
@@ -269,9 +262,6 @@ static enum err add_record(struct image_index *index, struct arena *arena,
 {
     struct image_record *longer;
 
-    if (index->count >= IMAGE_INDEX_COUNT_MAX) {
-        return ERR_TOO_MANY;
-    }
     longer = arena_alloc_array(arena, index->count + 1, sizeof *longer);
     if (longer == NULL) {
         return ERR_NO_MEMORY;
@@ -347,7 +337,7 @@ static enum err note_secrets(struct image_record *found, struct arena *arena,
         for (size_t i = 0; !is_open && secrets[i] != NULL && err == ERR_OK; i++) {
             err = add(arena, secrets[i], &found->secrets);
         }
-        return err == ERR_TOO_MANY ? ERR_OK : err; /* Others ask the registry each time. */
+        return err;
     }
     if (is_closed) {
         memcpy(&own, &found->secrets, sizeof own);
@@ -413,6 +403,28 @@ static bool take_out(const char *const *list, const char *text)
 bool image_index_is_pinned(const struct image_record *record)
 {
     return record->names[0] != NULL && (record->is_imported || record->digests[0] == NULL);
+}
+
+bool image_index_is_crowded(const struct image_index *index)
+{
+    enum { RECORD_SIZE = 300, ITEM_SIZE = 12 }; /* Of the JSON around the texts. */
+    size_t size = index->count * RECORD_SIZE;
+
+    if (index->count > IMAGE_INDEX_KEPT_COUNT) {
+        return true;
+    }
+    for (size_t i = 0; i < index->count; i++) {
+        const struct image_record *record = &index->records[i];
+        const char *const *const lists[] = {
+            record->names, record->digests, record->layers, record->secrets, record->platforms};
+
+        for (size_t k = 0; k < sizeof lists / sizeof *lists; k++) {
+            for (const char *const *item = lists[k]; *item != NULL; item++) {
+                size += strlen(*item) + ITEM_SIZE;
+            }
+        }
+    }
+    return size > IMAGE_INDEX_KEPT_SIZE;
 }
 
 bool image_index_untag(struct image_index *index, const char *name)

@@ -5,8 +5,8 @@
  * Owner    the arena, for everything that a record points to; an index is a value that is read,
  *          changed and written within one pass.
  * Thread   any: pure functions.
- * Limit    IMAGE_INDEX_COUNT_MAX images, IMAGE_INDEX_NAMES_MAX names and as many digests of each,
- *          IMAGE_INDEX_SIZE_MAX bytes.
+ * Limit    IMAGE_INDEX_SIZE_MAX bytes. Garbage collection removes unused images long before:
+ *          beyond IMAGE_INDEX_KEPT_COUNT images or about IMAGE_INDEX_KEPT_SIZE bytes.
  * Promise  a name belongs to one image at a time.
  */
 #ifndef AGENT_IMAGES_IMAGE_INDEX_H
@@ -16,8 +16,8 @@
 #include "base/arena.h"
 #include "base/buffer.h"
 
-#define IMAGE_INDEX_COUNT_MAX 4096
-#define IMAGE_INDEX_NAMES_MAX 1024
+#define IMAGE_INDEX_KEPT_COUNT 4000
+#define IMAGE_INDEX_KEPT_SIZE (8u << 20)
 #define IMAGE_INDEX_SIZE_MAX (16u << 20)
 
 struct image_record {
@@ -59,8 +59,7 @@ struct image_record *image_index_find_id(const struct image_index *index, const 
 /* Put an image in, or give it these names beside those that it has: `name` ("domain/path:tag") and
  * `digest` ("domain/path@sha256:..."), each of which may be NULL. The record's lists are those of
  * the image; names and digests of `record` are not used. Its `secrets` tell how it came this time
- * (NULL: without any, which opens the repository); what is open stays open. ERR_TOO_MANY,
- * ERR_NO_MEMORY. */
+ * (NULL: without any, which opens the repository); what is open stays open. ERR_NO_MEMORY. */
 MUST_USE enum err image_index_add(struct image_index *index, struct arena *arena,
     const struct image_record *record, const char *name, const char *digest);
 
@@ -71,6 +70,9 @@ bool image_index_is_open(
 
 /* Whether garbage collection must keep it: it was imported, and still has a name. */
 bool image_index_is_pinned(const struct image_record *record);
+
+/* Whether it holds more than garbage collection keeps. */
+bool image_index_is_crowded(const struct image_index *index);
 
 /* Take a name or digest away from the image that has it; false where none has it. */
 bool image_index_untag(struct image_index *index, const char *name);

@@ -14,9 +14,10 @@
 #include "agent/images/content/digest_linux.h"
 #include "base/auto.h"
 #include "base/sha256.h"
+#include "base/try.h"
 #include "schema/schema.h"
 
-enum { INDEX_ARENA_MAX = 64 << 20 };
+enum { INDEX_ARENA_MAX = 64 << 20, HEX_SIZE = 2 * SHA256_SIZE };
 
 struct image_store {
     char dir[FOLDER_PATH_MAX];
@@ -154,6 +155,10 @@ static enum err write_index(struct image_store *store, const struct image_index 
     }
     buffer_init(&text, IMAGE_INDEX_SIZE_MAX);
     err = image_index_encode(index, arena, &text);
+    if (err == ERR_TOO_BIG) {
+        return error_set(error, err, "the image index exceeds the limit of %u MiB: remove images",
+            IMAGE_INDEX_SIZE_MAX >> 20);
+    }
     if (err != ERR_OK) {
         return error_set(error, err, "image index: %s", err_text(err));
     }
@@ -431,38 +436,51 @@ void image_store_drop_part(struct image_store *store, const char *digest)
 
 struct prune {
     struct image_store *store;
-    const struct image_index *index;
-    struct bytes held; /* The digests that leases hold. */
+    struct buffer needed; /* The sorted hex digests that images have in this folder. */
+    struct bytes held;    /* The digests that leases hold. */
     const char *folder;
     struct error error;
 };
 
+static int compare_hex(const void *left, const void *right)
+{
+    return memcmp(left, right, HEX_SIZE);
+}
+
+static enum err list_needed(struct prune *prune, const struct image_index *index)
+{
+    const bool is_chain = strcmp(prune->folder, "chains") == 0;
+    struct buffer *needed = &prune->needed;
+
+    for (size_t i = 0; i < index->count && strcmp(prune->folder, "parts") != 0; i++) {
+        const struct image_record *record = &index->records[i];
+        char chain[REFERENCE_DIGEST_SIZE + 1] = "";
+
+        TRY(buffer_append(needed, hex_of(record->id), HEX_SIZE));
+        for (size_t k = 0; record->layers[k] != NULL; k++) {
+            if (is_chain) {
+                digest_extend_chain(chain, record->layers[k]);
+            }
+            TRY(buffer_append(needed, hex_of(is_chain ? chain : record->layers[k]), HEX_SIZE));
+        }
+    }
+    if (needed->size > 0) {
+        qsort(needed->base, needed->size / HEX_SIZE, HEX_SIZE, compare_hex);
+    }
+    return ERR_OK;
+}
+
 static bool is_needed(const struct prune *prune, const char *hex)
 {
-    bool is_chain = strcmp(prune->folder, "chains") == 0;
+    const struct buffer *needed = &prune->needed;
 
     /* A blob has a suffix while it is written. */
     if (prune->held.size > 0 &&
         memmem(prune->held.base, prune->held.size, hex, strcspn(hex, ".")) != NULL) {
         return true;
     }
-    for (size_t i = 0; i < prune->index->count && strcmp(prune->folder, "parts") != 0; i++) {
-        const struct image_record *record = &prune->index->records[i];
-        char chain[REFERENCE_DIGEST_SIZE + 1] = "";
-
-        if (strcmp(hex_of(record->id), hex) == 0) {
-            return true;
-        }
-        for (size_t k = 0; record->layers[k] != NULL; k++) {
-            if (is_chain) {
-                digest_extend_chain(chain, record->layers[k]);
-            }
-            if (strcmp(hex_of(is_chain ? chain : record->layers[k]), hex) == 0) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return needed->size > 0 && strlen(hex) == HEX_SIZE &&
+           bsearch(hex, needed->base, needed->size / HEX_SIZE, HEX_SIZE, compare_hex) != NULL;
 }
 
 /* By way of work/: a layer that is half removed must not have its name any more. */
@@ -493,12 +511,19 @@ static enum err drop_all_unneeded(struct image_store *store, const struct image_
     static const char *const folders[] = {"parts", "blobs", "chains", "layers"};
 
     for (size_t i = 0; i < sizeof folders / sizeof *folders; i++) {
-        struct prune prune = {.store = store, .index = index, .held = held, .folder = folders[i]};
+        struct prune prune = {
+            .store = store, .needed.size_max = INDEX_ARENA_MAX, .held = held, .folder = folders[i]};
         char path[FOLDER_PATH_MAX];
         enum err err = folder_path(path, error, "%s/%s", store->dir, folders[i]);
 
         if (err == ERR_OK && folder_has(path)) {
-            err = folder_list(path, drop_unneeded, &prune, error);
+            err = list_needed(&prune, index);
+            if (err == ERR_OK) {
+                err = folder_list(path, drop_unneeded, &prune, error);
+            } else {
+                error_set(error, err, "image index: %s", err_text(err));
+            }
+            buffer_deinit(&prune.needed);
         }
         if (err == ERR_OK && prune.error.code != ERR_OK) {
             err = error_set(error, prune.error.code, "%s", prune.error.text);
@@ -580,6 +605,15 @@ enum err image_store_prune(struct image_store *store, const char *const *used, u
     }
     if (err == ERR_OK && touch(&index, used, now_ms)) {
         (void)write_index(store, &index, &arena, NULL); /* A full disk must not stop pruning. */
+    }
+    while (err == ERR_OK && image_index_is_crowded(&index)) {
+        const char *id = find_oldest(&index, used, now_ms);
+
+        if (id == NULL) {
+            break;
+        }
+        image_index_remove(&index, id);
+        has_removed = true;
     }
     if (err == ERR_OK) {
         err = add_nameless(store, used, &arena, &index, error);

@@ -81,9 +81,10 @@ MUST_USE enum err image_store_untag(
     struct image_store *store, const char *name, struct error *error);
 
 /* Remove what no image or lease needs, then images, the longest unused first, until the file system
- * has `bytes_free`; UINT64_MAX: all; 0: none. Images whose ids are in `used` (NULL-ended) are in
- * use now, by the wall clock `now_ms`, and stay, as do pinned ones and those that were so less than
- * IMAGE_STORE_IDLE_MS ago. The caller has been inside alone since before it asked which are in use.
+ * has `bytes_free` (UINT64_MAX: all; 0: any) and the index is not crowded. Images whose ids are in
+ * `used` (NULL-ended) are in use now, by the wall clock `now_ms`, and stay, as do pinned ones and
+ * those that were so less than IMAGE_STORE_IDLE_MS ago. The caller has been inside alone since
+ * before it asked which are in use.
  */
 MUST_USE enum err image_store_prune(struct image_store *store, const char *const *used,
     uint64_t now_ms, uint64_t bytes_free, struct error *error);

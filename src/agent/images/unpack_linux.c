@@ -405,9 +405,11 @@ static enum err write_file(struct unpack *unpack, int fd, uint64_t size)
             return unpack_input_fail(&unpack->input, unpack->error);
         }
         unpack->written += count;
-        if (offset < 0 || (uint64_t)offset > size || count > size - (uint64_t)offset ||
-            unpack->written > UNPACK_SIZE_MAX) {
+        if (offset < 0 || (uint64_t)offset > size || count > size - (uint64_t)offset) {
             return refuse(unpack, unpack->path, "is larger than its declared size");
+        }
+        if (unpack->written > UNPACK_SIZE_MAX) {
+            return refuse(unpack, unpack->path, "exceeds " UNPACK_SIZE_LIMIT);
         }
         if (count == 0) {
             continue;

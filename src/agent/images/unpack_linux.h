@@ -18,7 +18,8 @@
 #include "base/err.h"
 #include "base/error.h"
 
-#define UNPACK_SIZE_MAX (UINT64_C(64) << 30)
+#define UNPACK_SIZE_MAX (UINT64_C(1) << 40)
+#define UNPACK_SIZE_LIMIT "the limit of 1 TiB for a layer"
 #define UNPACK_ENTRIES_MAX (UINT64_C(4) << 20)
 
 /* The folders of the layers below one, the lowest first: paths on which the archive says nothing

@@ -104,7 +104,8 @@ static enum err relay_block(struct relay *relay)
         return refuse(relay, source);
     }
     if (relay->digest.size + size > UNPACK_SIZE_MAX) {
-        return error_set(relay->error, ERR_TOO_BIG, "layer: the archive is too large");
+        return error_set(
+            relay->error, ERR_TOO_BIG, "layer: the archive exceeds " UNPACK_SIZE_LIMIT);
     }
     memcpy(relay->unpacker->block, source->block, size);
     TRY(send_number(relay, source, UNPACK_CHILD_NEXT, 0));

@@ -89,19 +89,19 @@ static void on_name(void *count, const char *name)
     ++*(unsigned *)count;
 }
 
-TEST_WITH(too_many_names_are_not_listed, setup, teardown)
+TEST_WITH(any_number_of_names_is_listed, setup, teardown)
 {
     AUTO(folder_close) int dir = open(at("dir"), O_PATH | O_CLOEXEC);
     unsigned count = 0;
 
-    for (int i = 0; i < FOLDER_NAMES_MAX; i++) {
+    for (int i = 0; i < 65536; i++) {
         char name[16];
 
         (void)snprintf(name, sizeof name, "%d", i);
         assert_int_equal(linkat(dir, "file", dir, name, 0), 0);
     }
-    assert_int_equal(folder_list(at("dir"), on_name, &count, &error), ERR_TOO_MANY);
-    assert_int_equal(count, 0);
+    assert_int_equal(folder_list(at("dir"), on_name, &count, &error), ERR_OK);
+    assert_true(count > 65536);
 }
 
 static bool is_durable;

@@ -93,6 +93,64 @@ static void names_are_given_and_taken(void **cmocka_state)
         image_store_find_id(scene->store, EMPTY_ID, &arena, &found, &scene->error), ERR_NOT_FOUND);
 }
 
+/* Write an index of `count` images with `names` names each. The first was used longest ago. */
+static void fill_index(struct scene *scene, unsigned count, unsigned names)
+{
+    char path[FOLDER_PATH_MAX];
+    FILE *file;
+
+    snprintf(path, sizeof path, "%s/index.json", scene->dir);
+    file = fopen(path, "we");
+    assert_non_null(file);
+    fprintf(file, "{\"images\":[");
+    for (unsigned i = 0; i < count; i++) {
+        fprintf(file,
+            "%s{\"id\":\"sha256:%064x\",\"size\":1,\"usedMs\":%u,\"imported\":%s,"
+            "\"digests\":[\"a.test/b@sha256:%064x\"],\"names\":[",
+            i > 0 ? "," : "", i, i + 1, i == 1 ? "true" : "false", i);
+        for (unsigned k = 0; k < names; k++) {
+            fprintf(file, "%s\"a.test/b:%0100u-%u\"", k > 0 ? "," : "", i, k);
+        }
+        fprintf(file, "]}");
+    }
+    fprintf(file, "]}");
+    assert_int_equal(fclose(file), 0);
+}
+
+/* Pull one more image, and collect garbage with the first image in use and the second pinned. */
+static size_t count_kept(struct scene *scene)
+{
+    static const char *const layers[] = {NULL};
+    const uint64_t now_ms = 10 * (uint64_t)IMAGE_STORE_IDLE_MS;
+    const struct image_record record = {.id = EMPTY_ID, .layers = layers, .used_ms = now_ms};
+    AUTO(arena_deinit) struct arena arena = {.size_max = 64 << 20};
+    struct image_index index;
+    char ids[3][REFERENCE_DIGEST_SIZE + 1];
+
+    for (unsigned i = 0; i < 3; i++) {
+        snprintf(ids[i], sizeof ids[i], "sha256:%064x", i);
+    }
+    assert_int_equal(
+        image_store_add(scene->store, &record, "a.test/c:1", NULL, &scene->error), ERR_OK);
+    assert_int_equal(image_store_prune(scene->store, (const char *const[]){ids[0], NULL}, now_ms, 0,
+                         &scene->error),
+        ERR_OK);
+    assert_int_equal(image_store_index(scene->store, &arena, &index, &scene->error), ERR_OK);
+    assert_non_null(image_index_find_id(&index, EMPTY_ID));
+    assert_non_null(image_index_find_id(&index, ids[0]));
+    assert_non_null(image_index_find_id(&index, ids[1]));
+    assert_null(image_index_find_id(&index, ids[2]));
+    return index.count;
+}
+
+static void a_full_index_takes_new_images_and_loses_the_oldest(void **cmocka_state)
+{
+    fill_index(*cmocka_state, 4096, 1);
+    assert_int_equal(count_kept(*cmocka_state), 4000);
+    fill_index(*cmocka_state, 36, 2000);
+    assert_in_range(count_kept(*cmocka_state), 32, 35);
+}
+
 static void what_a_crash_left_is_swept_away(void **cmocka_state)
 {
     struct scene *scene = *cmocka_state;
@@ -132,6 +190,8 @@ static void a_part_keeps_what_came(void **cmocka_state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_full_index_takes_new_images_and_loses_the_oldest, open_scene, close_scene),
         cmocka_unit_test_setup_teardown(blobs_are_verified, open_scene, close_scene),
         cmocka_unit_test_setup_teardown(names_are_given_and_taken, open_scene, close_scene),
         cmocka_unit_test_setup_teardown(what_a_crash_left_is_swept_away, open_scene, close_scene),
