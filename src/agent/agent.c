@@ -659,7 +659,6 @@ enum err agent_create(const struct agent_options *options, struct agent **out_ag
         .host_address6 = agent->address6,
         .cluster_domain = agent->options.cluster->domain,
         .resolver = cluster_dns_facts(agent->names),
-        .hosts = options->hosts,
         .feed = agent->feed,
         .host = options->host,
         .gate = &agent->gate,

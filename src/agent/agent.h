@@ -49,7 +49,6 @@ struct agent_options {
     int port;                       /* Of the server for logs and commands; 0: none. */
     const char *drivers_dir;        /* Where CSI drivers register; NULL: none does. */
     const char *device_plugins_dir; /* With `drivers_dir`; NULL: the node has no devices. */
-    struct bytes hosts;             /* The node's own file. */
     const char *resolv_conf;        /* Path of the node's own; NULL: NODE_RESOLVER_FILE. */
     /* Give the node the address of the cluster's DNS; NULL: the node serves no names. */
     enum err (*on_address_needed)(const char *address, struct error *error);

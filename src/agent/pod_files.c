@@ -7,10 +7,6 @@
 #include "base/text.h"
 #include "schema/tree.h"
 
-enum {
-    FILE_MAX = 256 << 10,
-};
-
 /* A text that grows; the first failure sticks. */
 struct sheet {
     struct buffer text;
@@ -103,7 +99,7 @@ const char *pod_files_hosts(const struct pod_spec *spec, const char *address, co
 {
     struct sheet sheet = {0};
 
-    buffer_init(&sheet.text, FILE_MAX);
+    buffer_init(&sheet.text, arena->size_max);
     if (spec->is_host_network) {
         add_text(&sheet, "# Kubernetes-managed hosts file (host network).\n");
         add(&sheet, of_node);

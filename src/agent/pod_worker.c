@@ -314,21 +314,21 @@ static bool is_probed(const struct pod_worker *worker, uint32_t i, enum pod_spec
 
 static void begin_probe(struct pod_worker *worker, uint32_t i, enum pod_spec_probe probe)
 {
-    const struct pod_spec_container *spec = &worker->copy->spec.containers[i];
+    const struct pod_spec *pod = &worker->copy->spec;
     const struct pod_life_container *container = &worker->life.containers[i];
     struct prober_link *link = &worker->prober_links[i * POD_PROBES + probe];
     uint64_t wall_ms = env_wall_ms(worker->shared.env);
     struct prober_options options = {.env = worker->shared.env,
         .runtime = worker->shared.runtime,
-        .doc = spec->probes[probe],
-        .ports = doc_lookup(spec->doc, "ports"),
-        .variables = doc_lookup(spec->doc, "env"),
+        .doc = pod->containers[i].probes[probe],
+        .ports = doc_lookup(pod->containers[i].doc, "ports"),
+        .variables = doc_lookup(pod->containers[i].doc, "env"),
         .is_spread = worker->is_adopted && container->is_ready,
+        .is_fatal = probe != POD_PROBE_READINESS,
         .container_id = container->id,
         .commands = worker->shared.commands,
         .probes = worker->shared.probes,
-        .address =
-            worker->copy->spec.is_host_network ? worker->shared.host_address : worker->life.address,
+        .address = pod->is_host_network ? worker->shared.host_address : worker->life.address,
         .running_ms = wall_ms > container->started_ms ? wall_ms - container->started_ms : 0,
         .counts = &link->counts,
         .on_probed = on_probed,

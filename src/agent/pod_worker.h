@@ -41,7 +41,6 @@ struct pod_worker_shared {
     const char *host_address6;             /* "" as long as pods have no IPv6; NULL: always. */
     const char *cluster_domain;            /* NULL: the default. */
     const struct resolver_facts *resolver; /* As they are now. */
-    struct bytes hosts;                    /* The node's own file. */
     const struct service_feed *feed;       /* The cluster's Services; NULL: none are known. */
     const struct host_facts *host;
     const struct pod_admission *gate; /* Which pods are taken in; as it is now. */

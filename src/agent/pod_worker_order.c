@@ -12,10 +12,13 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/trace.h"
+#include "base/try.h"
 #include "schema/tree.h"
 
-enum { REFRESH_MS = 60000, REFRESH_DUE_MS = 1000, PATIENCE_MS = 1000, HOOK_MAX_MS = 3600 * 1000 };
-enum { MOUNT_WARNING_MS = 120000 };
+enum { REFRESH_MS = 60000, REFRESH_DUE_MS = 1000, PATIENCE_MS = 1000 };
+enum { MOUNT_WARNING_MS = 120000, NODE_HOSTS_MAX_MIB = 8 };
+
+#define NODE_HOSTS "/etc/hosts"
 
 /* -- Preparing --------------------------------------------------------------------------------- */
 
@@ -45,7 +48,7 @@ static void on_network_started(
     }
 }
 
-/* hostPorts of all containers. */
+/* List the hostPorts of all containers. Those beyond NETWORK_PORTS_MAX are only counted. */
 static size_t list_ports(struct pod_call *call, struct network_port ports[NETWORK_PORTS_MAX])
 {
     const struct pod_spec *spec = &call->copy->spec;
@@ -57,16 +60,10 @@ static size_t list_ports(struct pod_call *call, struct network_port ports[NETWOR
         for (uint32_t k = 0; k < tree_count(list); k++) {
             const struct doc *port = &list->elements[k];
             struct bytes protocol = tree_text(port, "protocol");
-            if (tree_int(port, "hostPort") == 0) {
+            if (tree_int(port, "hostPort") == 0 || count++ >= NETWORK_PORTS_MAX) {
                 continue;
             }
-            if (count == NETWORK_PORTS_MAX) {
-                event_recorder_warn(call->worker->shared.recorder,
-                    (struct event_about){.kind = "Pod"}, spec->pod, "TooManyHostPorts",
-                    "only the first 128 host ports are forwarded");
-                return count;
-            }
-            ports[count++] =
+            ports[count - 1] =
                 (struct network_port){.protocol = tree_is_word(protocol, "UDP")    ? NETWORK_UDP
                                                   : tree_is_word(protocol, "SCTP") ? NETWORK_SCTP
                                                                                    : NETWORK_TCP,
@@ -141,6 +138,16 @@ static void on_volumes_ready(void *data, const struct error *error, uint64_t ref
     pod.namespace = c_string_of(&call->arena, spec->namespace);
     pod.name = c_string_of(&call->arena, spec->name);
     pod.ports_count = list_ports(call, ports);
+    if (pod.ports_count > NETWORK_PORTS_MAX && !call->worker->life.has_sandbox) {
+        struct error refusal;
+
+        error_set(&refusal, ERR_TOO_MANY, "too many host ports: %zu, the limit is %d",
+            pod.ports_count, NETWORK_PORTS_MAX);
+        on_network_started(call, &refusal, NULL);
+        return;
+    }
+    /* An earlier release may have started a pod with more. It needs its probes and restarts. */
+    pod.ports_count = pod.ports_count < NETWORK_PORTS_MAX ? pod.ports_count : NETWORK_PORTS_MAX;
     network->ops->pod_start(network, &pod, on_network_started, call);
 }
 
@@ -344,6 +351,50 @@ static const char *make_resolver(struct pod_call *call)
     return file;
 }
 
+/* A missing file counts as empty. */
+static enum err read_node_hosts(struct pod_call *call, struct bytes *out_text, struct error *error)
+{
+    AUTO(env_file_close) struct env_file *file = NULL;
+    struct error cause = {0};
+    enum err err =
+        env_file_open(call->worker->shared.env, NODE_HOSTS, ENV_FILE_READ_ONLY, &file, &cause);
+    uint64_t size;
+    uint8_t *text;
+
+    if (err != ERR_OK) {
+        return err == ERR_NOT_FOUND ? ERR_OK : error_set(error, err, "%s", cause.text);
+    }
+    TRY(env_file_size(file, &size));
+    if (size > (uint64_t)NODE_HOSTS_MAX_MIB << 20) {
+        return error_set(error, ERR_TOO_BIG,
+            "the node's " NODE_HOSTS " is larger than the limit of %d MiB", NODE_HOSTS_MAX_MIB);
+    }
+    text = arena_alloc_text(&call->arena, size + 1);
+    if (text == NULL) {
+        return ERR_NO_MEMORY;
+    }
+    out_text->base = text;
+    return env_file_read(file, 0, text, size, &out_text->size);
+}
+
+/* The pod's /etc/hosts. In the host's network, it is a copy of the node's present file. */
+static enum err make_hosts(struct pod_call *call, const char **out_text, struct error *error)
+{
+    const struct pod_life *life = &call->worker->life;
+    const struct pod_spec *spec = &call->copy->spec;
+    struct bytes of_node = {0};
+    enum err err = spec->is_host_network ? read_node_hosts(call, &of_node, error) : ERR_OK;
+
+    if (err == ERR_OK) {
+        *out_text = pod_files_hosts(spec, life->address, life->address6, of_node, &call->arena);
+        err = *out_text == NULL ? ERR_NO_MEMORY : ERR_OK;
+    }
+    if (err != ERR_OK && error->code == ERR_OK) {
+        error_set(error, err, "cannot create the pod's /etc/hosts: %s", err_text(err));
+    }
+    return err;
+}
+
 /* Make it with the OCI runtime of that name; NULL: the usual one. */
 static void start_sandbox_with(struct pod_call *call, const char *handler)
 {
@@ -352,7 +403,8 @@ static void start_sandbox_with(struct pod_call *call, const char *handler)
     struct runtime_sandbox sandbox;
     struct error error = {0};
 
-    if (container_config_fill_sandbox(spec, &call->arena, &sandbox, &error) != ERR_OK) {
+    if (container_config_fill_sandbox(spec, &call->arena, &sandbox, &error) != ERR_OK ||
+        make_hosts(call, &sandbox.hosts, &error) != ERR_OK) {
         pod_worker_fail_later(worker, POD_INPUT_SANDBOX, 0, &error, "FailedCreatePodSandBox");
         call->is_done = true;
         return;
@@ -364,8 +416,6 @@ static void start_sandbox_with(struct pod_call *call, const char *handler)
     if (!spec->is_host_network) {
         sandbox.netns = worker->netns;
     }
-    sandbox.hosts = pod_files_hosts(
-        spec, worker->life.address, worker->life.address6, worker->shared.hosts, &call->arena);
     sandbox.resolv_conf = make_resolver(call);
     worker->shared.runtime->ops->sandbox_start(
         worker->shared.runtime, &sandbox, on_sandbox_started, call);
@@ -532,7 +582,6 @@ void pod_worker_run_hook(struct pod_worker *worker, enum pod_order_kind kind, ui
         .probes = worker->shared.probes,
         .address = worker->life.address,
         .is_hook = true,
-        .timeout_ms = HOOK_MAX_MS,
         .on_ended = on_hook_ended,
         .data = call};
 

@@ -50,7 +50,6 @@
 
 #define NODE_PREFIX "system:node:"
 #define API_NAME "kube-apiserver" /* What the certificates of the servers' APIs say. */
-#define HOSTS "/etc/hosts"
 
 enum { NETWORK_POLL_MS = 1000, NETWORK_POLLS_PER_WARNING = 60 };
 
@@ -73,7 +72,6 @@ struct agent_host {
     struct image_sources *sources;
     struct host_facts facts;
     struct node_load load;
-    struct buffer hosts;
     struct tls_context *tls;        /* Towards the API. */
     struct tls_context *server_tls; /* Of the node's own server. */
     struct node_server *server;
@@ -572,7 +570,6 @@ static enum err make_agent(struct agent_host *host, struct error *error)
         .dns_tcp_port = dns_tcp_port(&host->options),
         .is_asked = arrivals_linux_has,
         .list_sockets = socket_table_linux_list,
-        .hosts = buffer_bytes(&host->hosts),
         .host = &host->facts,
         .flags = &host->options.kubelet,
         .on_load_read = node_load_read,
@@ -657,9 +654,6 @@ static enum err serve(struct agent_host *host, struct error *error)
     if (err != ERR_OK || !host->settings.is_known) {
         return err;
     }
-    if (data_dir_read_path(host->env, HOSTS, &host->hosts, NULL) != ERR_OK) {
-        buffer_clear(&host->hosts);
-    }
     used_volumes_begin(host->env, host->options.dir, env_wall_ms(host->env) / 1000);
     err = make_parts(host, error);
     if (err == ERR_OK) {
@@ -717,7 +711,6 @@ enum err agent_host_create(struct env *env, const struct agent_host_options *opt
     }
     host->env = env;
     host->options = *options;
-    buffer_init(&host->hosts, DATA_FILE_SIZE_MAX);
     buffer_init(&host->trusted, DATA_FILE_SIZE_MAX);
     err = image_sources_create(&options->images, &host->sources, error);
     if (err == ERR_OK) {
@@ -781,7 +774,6 @@ void agent_host_destroy(struct agent_host **pointer)
     env_timer_destroy(&host->timer);
     node_load_deinit(&host->load);
     image_sources_destroy(&host->sources);
-    buffer_deinit(&host->hosts);
     buffer_deinit(&host->trusted);
     free(host);
 }

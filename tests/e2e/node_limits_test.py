@@ -49,9 +49,9 @@ def expect_reachable(here, is_open):
 
 
 def too_many_volumes_are_reported(here):
-    volumes = [{"name": "v%d" % number, "emptyDir": {}} for number in range(257)]
+    volumes = [{"name": "v%d" % number, "emptyDir": {}} for number in range(1025)]
     create(here, pod("many-volumes", nodeName="node1", volumes=volumes))
-    expect_warning(here, "many-volumes", "the limit is 256")
+    expect_warning(here, "many-volumes", "the limit is 1024")
     here.k("delete", "pod/many-volumes", expect="deleted")
 
 

@@ -17,6 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *base, size_t size)
 
     http_reply_init(&whole, false);
     http_reply_init(&parts, false);
+    whole.is_lenient = parts.is_lenient = size % 2 == 1;
     buffer_init(&a, 1 << 20);
     buffer_init(&b, 1 << 20);
     buffer_init(&head, HTTP_REPLY_HEAD_MAX);

@@ -54,7 +54,7 @@ static void run(const struct doc *container, const char *path, struct bytes scri
         CHECK(ended == 0);
         fuzz_world_run(&world, (outcome & 4) != 0 ? TIMEOUT_MS + 1 : 1);
         fuzz_world_end_command(&world, outcome & 1, outcome & 2);
-        fuzz_world_run(&world, 3 * TIMEOUT_MS);
+        fuzz_world_run(&world, 5 * TIMEOUT_MS); /* An unread body is tried three times. */
         CHECK(ended == 1 || (ended == 0 && doc_lookup(options.doc, "sleep") != NULL));
     }
     handler_destroy(&handler);

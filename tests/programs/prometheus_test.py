@@ -86,7 +86,8 @@ def all_targets_are_up_and_nothing_alerts(here, folder):
             "name": "web", "image": machine.image()[0] + ":1",
             "startupProbe": {"tcpSocket": {"port": 80}, "periodSeconds": 1,
                              "failureThreshold": 999},
-            "livenessProbe": {"tcpSocket": {"port": 81}, "failureThreshold": 999}}]}})
+            "livenessProbe": {"tcpSocket": {"port": 81}, "periodSeconds": 1,
+                              "failureThreshold": 9999}}]}})
     for path in "/readyz", "/api/v1/nodes/node1/proxy/healthz":
         here.k("get", "--raw", path)
     rules = public_rules(folder)

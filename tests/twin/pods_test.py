@@ -53,10 +53,11 @@ def select_cases(cluster, options):
         reason = runner.refusal(cluster, {"change": "none", "parts": {name: part}})
         expect(not reason, "the feature %s is valid: %s" % (name, reason))
     cases = list(itertools.islice(inputs.generated(
-        options.seed, steps.CHANGES, lambda case: not runner.refusal(cluster, case)), options.pods))
+        options.seed, steps.GENERATED, lambda case: not runner.refusal(cluster, case)),
+        options.pods))
     used = coverage.fields(schemas, [inputs.spec_of(case["parts"]) for case in cases])[1]
     print("seed %d: the pods set %d of %d fields" % (options.seed, len(used), len(known)))
-    return cases
+    return cases if options.reboot else cases + steps.FIXED
 
 
 def valid_cases(cluster, options):

@@ -18,7 +18,7 @@
 #include "base/err.h"
 #include "base/error.h"
 
-#define IMAGE_USER_GROUPS_MAX 256
+#define IMAGE_USER_GROUPS_MAX 1024
 #define IMAGE_USER_FILE_MAX (4u << 20)
 
 struct image_user {

@@ -30,7 +30,7 @@
 #define NETWORK_TUNNEL "reckon-vxlan"
 #define NETWORK_TUNNEL_PORT 8472 /* UDP; Linux's and Flannel's default. */
 #define NETWORK_PODS_MAX 4096
-#define NETWORK_PORTS_MAX 128
+#define NETWORK_PORTS_MAX 1024
 #define NETWORK_ROUTES_MAX 20005 /* Two for each node, those to Services, and cluster DNS. */
 #define NETWORK_PATH_MAX 512
 #define NETWORK_ADDRESS_MAX 46 /* Bytes of an address' text with its NUL. */

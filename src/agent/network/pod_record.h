@@ -20,7 +20,7 @@
 #include "base/list.h"
 
 #define POD_RECORD_UID_MAX 63
-#define POD_RECORD_SIZE_MAX 16384
+#define POD_RECORD_SIZE_MAX (128u << 10)
 
 struct pod_record_port {
     enum network_protocol protocol;

@@ -141,6 +141,9 @@ static void on_exec_ended(void *data, int exit_code, int signal)
     } else {
         snprintf(handler->text, sizeof handler->text, "command exited with %d", exit_code);
     }
+    if (handler->options.timeout_ms == 0) { /* A background process may keep the output open. */
+        env_timer_start(handler->timer, EXIT_CODE_MS, 0);
+    }
     end_if_said(handler);
 }
 
@@ -176,7 +179,9 @@ static void on_exec_ready(void *data, const struct error *error, const struct ru
         command->runtime->ops->exec_hang_up(command->runtime, command);
         return;
     }
-    env_timer_start(handler->timer, handler->options.timeout_ms, 0);
+    if (handler->options.timeout_ms > 0) {
+        env_timer_start(handler->timer, handler->options.timeout_ms, 0);
+    }
     listen_to(handler, io->out, &handler->outputs[0]);
     listen_to(handler, io->err, &handler->outputs[1]);
 }

@@ -38,7 +38,7 @@ struct handler_options {
     const char *address;        /* The pod's. */
     struct probe_relay *probes; /* Runs network actions. NULL: they cannot be run. */
     struct list *commands;      /* Those that run in containers; outlives their handlers. */
-    uint64_t timeout_ms;
+    uint64_t timeout_ms;        /* 0: none. A hook runs until it ends or its container is killed. */
     handler_ended_fn on_ended;
     void *data;
 };

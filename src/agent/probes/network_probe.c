@@ -16,7 +16,9 @@
 #include "schema/tree.h"
 
 enum { FIELDS_MAX = 256 << 10, REDIRECTS_MAX = 10, URL_MAX = ENV_ADDRESS_MAX + 128 };
-enum { WARNING_BODY_MS = 250 };
+/* kubernetes: DoHTTPProbe in pkg/probe/http/http.go, runProbeWithRetries in
+ * pkg/kubelet/prober/prober.go. */
+enum { BODY_READ_MAX = 10 << 10, ATTEMPTS_MAX = 3 };
 
 struct network_probe {
     struct network_probe_options options;
@@ -29,9 +31,9 @@ struct network_probe {
     unsigned redirects;
     struct probe_target target;
     char url[URL_MAX]; /* Shortened, for messages. */
-    bool has_warning;  /* A redirect was not followed; `warning` collects its body. */
-    size_t warning_size;
-    char warning[NETWORK_PROBE_TEXT_MAX];
+    unsigned unread_bodies;
+    size_t body_size; /* Bytes received, of which `body` keeps the first. */
+    char body[NETWORK_PROBE_TEXT_MAX];
     bool is_ended;
     enum err result; /* A failure to start, which the timer reports with `text`. */
     char text[NETWORK_PROBE_TEXT_MAX];
@@ -54,21 +56,64 @@ static void end_later(struct network_probe *probe, enum err result, const char *
     env_timer_start(probe->timer, 0, 0);
 }
 
-static void add_warning(struct network_probe *probe, struct bytes piece)
+static void start_timeout(struct network_probe *probe)
 {
-    size_t room = sizeof probe->warning - probe->warning_size;
-    size_t size = piece.size < room ? piece.size : room;
+    if (probe->options.request.timeout_ms > 0) {
+        env_timer_start(probe->timer, probe->options.request.timeout_ms, 0);
+    }
+}
 
-    memcpy(probe->warning + probe->warning_size, piece.base, size);
-    probe->warning_size += size;
+static bool has_response(const struct network_probe *probe)
+{
+    return probe->connection != NULL &&
+           api_connection_reply(probe->connection)->phase != HTTP_REPLY_HEAD;
 }
 
 static void end_with_warning(struct network_probe *probe)
 {
+    static const char prefix[] = "Probe terminated redirects, Response body: ";
+    const size_t kept =
+        probe->body_size < sizeof probe->body ? probe->body_size : sizeof probe->body;
+    char text[NETWORK_PROBE_TEXT_MAX];
+    char *rest = stpcpy(text, prefix);
+
+    rest[utf8_mend(bytes_of(probe->body, kept), rest, sizeof text - sizeof prefix)] = '\0';
+    end(probe, ERR_OK, text);
+}
+
+/* Once the body has been read, only the status code matters. */
+static void check_status(struct network_probe *probe)
+{
+    const unsigned code = api_connection_reply(probe->connection)->code;
     char text[NETWORK_PROBE_TEXT_MAX];
 
-    text[utf8_mend(bytes_of(probe->warning, probe->warning_size), text, sizeof text - 1)] = '\0';
-    end(probe, ERR_OK, text);
+    if (probe->options.request.is_hook || (code >= 200 && code < 300)) {
+        end(probe, ERR_OK, "");
+    } else if (code >= 300 && code < 400) {
+        end_with_warning(probe);
+    } else {
+        (void)snprintf(text, sizeof text, "HTTP probe failed with statuscode: %u", code);
+        end(probe, ERR_INVALID, text);
+    }
+}
+
+static void send_request(struct network_probe *probe);
+
+/* The kubelet tries again at once, and then discards the result. A hook has succeeded. */
+static void fail_body(struct network_probe *probe, const char *cause)
+{
+    char text[NETWORK_PROBE_TEXT_MAX];
+
+    if (probe->options.request.is_hook) {
+        end(probe, ERR_OK, "");
+    } else if (++probe->unread_bodies < ATTEMPTS_MAX) {
+        start_timeout(probe);
+        send_request(probe);
+    } else {
+        (void)snprintf(
+            text, sizeof text, "Get \"%s\": cannot read the response body: %s", probe->url, cause);
+        end(probe, ERR_CANCELED, text);
+    }
 }
 
 static void time_out(struct network_probe *probe)
@@ -91,32 +136,13 @@ static void on_timer_expired(void *data)
 {
     struct network_probe *probe = data;
 
-    if (probe->has_warning) {
-        end_with_warning(probe);
-    } else if (probe->result != ERR_OK) {
+    if (probe->result != ERR_OK) {
         end(probe, probe->result, probe->text);
+    } else if (has_response(probe)) {
+        fail_body(probe, "context deadline exceeded");
     } else {
         time_out(probe);
     }
-}
-
-/* Only the status code matters. */
-static void check_status(struct network_probe *probe, unsigned code)
-{
-    char text[NETWORK_PROBE_TEXT_MAX];
-
-    if (probe->options.request.is_hook || (code >= 200 && code < 300)) {
-        end(probe, ERR_OK, "");
-        return;
-    }
-    if (code >= 300 && code < 400) {
-        probe->has_warning = true;
-        add_warning(probe, bytes_of_string("Probe terminated redirects, Response body: "));
-        env_timer_start(probe->timer, WARNING_BODY_MS, 0);
-        return;
-    }
-    (void)snprintf(text, sizeof text, "HTTP probe failed with statuscode: %u", code);
-    end(probe, ERR_INVALID, text);
 }
 
 static struct bytes location_of(const struct http_reply *reply, struct bytes head)
@@ -133,8 +159,6 @@ static struct bytes location_of(const struct http_reply *reply, struct bytes hea
     }
     return bytes_of(NULL, 0);
 }
-
-static void send_request(struct network_probe *probe);
 
 /* Returns false if there is no redirect, or it leads to another host. */
 static bool follow_redirect(struct network_probe *probe, struct bytes location)
@@ -158,12 +182,15 @@ static void on_reply_begun(void *data, struct http_reply *reply, struct bytes he
     if (probe->is_ended) {
         return;
     }
+    if (reply->code < 200) { /* It has no body. */
+        check_status(probe);
+    }
     if (!follow_redirect(probe, location_of(reply, head))) {
-        check_status(probe, reply->code);
-    } else if (probe->redirects++ == REDIRECTS_MAX) {
+        return;
+    }
+    if (++probe->redirects == REDIRECTS_MAX) {
         end(probe, ERR_INVALID, "stopped after 10 redirects");
     } else {
-        api_connection_destroy(&probe->connection);
         send_request(probe);
     }
 }
@@ -173,10 +200,16 @@ static void on_reply_progress(void *data, struct http_reply *reply, struct buffe
     struct network_probe *probe = data;
 
     (void)reply;
-    if (probe->has_warning && body->size > 0) {
-        add_warning(probe, buffer_bytes(body));
+    if (probe->body_size < sizeof probe->body) {
+        const struct bytes kept = buffer_rest(body, 0, sizeof probe->body - probe->body_size);
+
+        memcpy(probe->body + probe->body_size, kept.base, kept.size);
     }
+    probe->body_size += body->size;
     buffer_clear(body);
+    if (probe->body_size >= BODY_READ_MAX) {
+        check_status(probe);
+    }
 }
 
 static void on_reply_ended(void *data, enum err result, const char *text, bool is_sent)
@@ -185,17 +218,28 @@ static void on_reply_ended(void *data, enum err result, const char *text, bool i
     char message[NETWORK_PROBE_TEXT_MAX];
 
     (void)is_sent;
-    if (probe->has_warning) {
-        end_with_warning(probe);
+    if (probe->is_ended) {
         return;
     }
-    if (api_connection_is_ready(probe->connection) || result == ERR_TLS) {
+    if (result == ERR_OK) {
+        check_status(probe);
+        return;
+    }
+    if (has_response(probe)) {
+        fail_body(probe, text);
+        return;
+    }
+    if (result == ERR_TOO_BIG) {
+        (void)snprintf(message, sizeof message,
+            "Get \"%s\": the response headers exceed the limit of %u KiB", probe->url,
+            HTTP_REPLY_HEAD_MAX >> 10);
+    } else if (api_connection_is_ready(probe->connection) || result == ERR_TLS) {
         (void)snprintf(message, sizeof message, "Get \"%s\": %s", probe->url, text);
     } else {
         (void)snprintf(message, sizeof message, "Get \"%s\": dial tcp %s: connect: %s", probe->url,
             probe->target.address, err_text(result));
     }
-    end(probe, result == ERR_OK ? ERR_INVALID : result, message);
+    end(probe, result, message);
 }
 
 static void on_connected(void *data, enum err result)
@@ -315,6 +359,8 @@ static void send_request(struct network_probe *probe)
 
     (void)snprintf(probe->url, sizeof probe->url, "%s://%s%.120s",
         target->is_secure ? "https" : "http", target->address, target->path);
+    probe->body_size = 0;
+    api_connection_destroy(&probe->connection);
     err = api_connection_create(&options, &probe->connection, &error);
     if (err == ERR_OK) {
         err = api_connection_ask(
@@ -322,8 +368,12 @@ static void send_request(struct network_probe *probe)
     }
     if (err != ERR_OK) {
         end_later(probe, err, error.text[0] != '\0' ? error.text : err_text(err));
+        return;
     }
+    api_connection_reply(probe->connection)->is_lenient = true;
 }
+
+_Static_assert(PROBE_TARGET_PATH_MAX == 8192, "the message names the limit");
 
 static void begin_http(struct network_probe *probe, const struct doc *http)
 {
@@ -331,7 +381,7 @@ static void begin_http(struct network_probe *probe, const struct doc *http)
 
     probe->target.is_secure = tree_is_word(tree_text(http, "scheme"), "HTTPS");
     if (probe_target_set_path(&probe->target, tree_text(http, "path")) != ERR_OK) {
-        end_later(probe, ERR_INVALID, "the probe's path is too long");
+        end_later(probe, ERR_INVALID, "the probe's path is too long: the limit is 8191 bytes");
         return;
     }
     err = write_fields(probe, tree_at(http, "httpHeaders"));
@@ -382,7 +432,7 @@ enum err network_probe_create(
     buffer_init(&probe->fields, FIELDS_MAX);
     buffer_init(&probe->host, FIELDS_MAX);
     (void)snprintf(probe->target.address, sizeof probe->target.address, "%s", request->address);
-    env_timer_start(probe->timer, request->timeout_ms, 0);
+    start_timeout(probe);
     if (http != NULL) {
         begin_http(probe, http);
     } else if (tree_at(request->doc, "tcpSocket") != NULL) {

@@ -20,14 +20,15 @@
 
 struct network_probe;
 
-/* `text` is the cause of a failure. After ERR_OK it is a warning, or empty. */
+/* `text` is the cause of a failure. After ERR_OK it is a warning, or empty. ERR_CANCELED: the body
+ * of the response could not be read, which counts as neither success nor failure. */
 typedef void (*network_probe_ended_fn)(void *data, enum err result, const char *text);
 
 struct network_probe_request {
     const struct doc *doc; /* The probe or hook. Its host and port are not used. */
     const char *address;   /* "host:port" */
     bool is_hook;          /* Any HTTP response is a success. */
-    uint64_t timeout_ms;
+    uint64_t timeout_ms;   /* 0: none. */
 };
 
 struct network_probe_options {

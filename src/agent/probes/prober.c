@@ -23,6 +23,7 @@ struct prober {
     struct env_timer *soon;  /* For looks between two periods. */
     uint64_t soon_ms;        /* Pause before the next one of these; 0: there is none. */
     struct handler *handler; /* Runs, or has ended and is to be released. */
+    bool has_begun;          /* The first attempt was started. */
     bool is_running;
     bool is_between; /* It is such a look that runs. */
     bool was_success;
@@ -109,7 +110,10 @@ static void on_timer_expired(void *data)
 {
     struct prober *prober = data;
 
-    prober->is_between = false; /* One that runs stands for this one. */
+    /* An attempt that still runs stands for this one. The first attempt comes before any period has
+     * passed, so its failure must not bring a restart nearer. */
+    prober->is_between = prober->options.is_fatal && !prober->has_begun;
+    prober->has_begun = true;
     if (!prober->is_running) {
         look(prober);
     }
@@ -167,13 +171,11 @@ void prober_set_doc(struct prober *prober, const struct doc *doc, const struct d
 
 void prober_hurry(struct prober *prober)
 {
-    bool has_looked = prober->same > 0;
-
-    if (has_looked && prober->was_success) {
+    if (prober->same > 0 && prober->was_success) {
         return;
     }
     prober->soon_ms = SOON_MS;
-    if (has_looked && !prober->is_running) { /* Else the end of that look goes on. */
+    if (prober->has_begun && !prober->is_running) { /* Else the end of that look goes on. */
         look_soon(prober);
     }
 }

@@ -6,7 +6,8 @@
  * Owner    create/destroy.
  * Thread   loop thread.
  * Promise  nothing is called before prober_create() has returned; on_probed must not destroy the
- *          prober.
+ *          prober. A fatal probe decides no failure before initialDelaySeconds plus
+ *          failureThreshold times periodSeconds.
  */
 #ifndef AGENT_PROBES_PROBER_H
 #define AGENT_PROBES_PROBER_H
@@ -32,6 +33,7 @@ struct prober_options {
     const struct doc *ports;     /* The same. */
     const struct doc *variables; /* The same; as of handler_options. */
     bool is_spread;              /* If it is overdue, begin at a random point of the period. */
+    bool is_fatal;               /* A decided failure kills: a liveness or startup probe. */
     const char *container_id;    /* Copied. */
     struct list *commands;       /* As of handler_options, as the next one. */
     struct probe_relay *probes;

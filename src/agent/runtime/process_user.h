@@ -12,7 +12,7 @@
 
 #include "base/doc.h"
 
-#define PROCESS_USER_GROUPS_MAX 320 /* Those of the image and the pod, and some for devices. */
+#define PROCESS_USER_GROUPS_MAX 1088 /* Those of the image and the pod, and some for devices. */
 
 struct process_user {
     bool is_known; /* False also for a container that an agent before 0.6.0 created. */

@@ -164,16 +164,13 @@ static enum err link_names(
     return ERR_OK;
 }
 
-static bool is_name_wanted(const char *name, const struct volume_file *files, size_t count)
+static bool is_name_wanted(int folder, const char *name)
 {
-    size_t size = strlen(name);
+    char path[VOLUMES_PATH_MAX];
+    struct stat about;
 
-    for (size_t i = 0; i < count; i++) {
-        if (strcspn(files[i].path, "/") == size && memcmp(files[i].path, name, size) == 0) {
-            return true;
-        }
-    }
-    return false;
+    snprintf(path, sizeof path, DATA_LINK "/%s", name);
+    return fstatat(folder, path, &about, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT;
 }
 
 static bool is_link(int folder, const char *name)
@@ -184,8 +181,7 @@ static bool is_link(int folder, const char *name)
 }
 
 /* Remove links that no file has any more, and older folders. Mount points stay. */
-static enum err sweep(const char *path, int folder, const char *data_name,
-    const struct volume_file *files, size_t count, struct error *error)
+static enum err sweep(const char *path, int folder, const char *data_name, struct error *error)
 {
     char child[VOLUMES_PATH_MAX];
     int copy = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -201,7 +197,7 @@ static enum err sweep(const char *path, int folder, const char *data_name,
         const char *name = entry->d_name;
 
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, DATA_LINK) == 0 ||
-            strcmp(name, data_name) == 0 || is_name_wanted(name, files, count)) {
+            strcmp(name, data_name) == 0 || is_name_wanted(folder, name)) {
             continue;
         }
         if (strncmp(name, "..", 2) == 0 && strcmp(name, DATA_LINK_NEW) != 0) {
@@ -290,7 +286,7 @@ enum err volume_disk_files(const char *path, const struct volume_file *files, si
     if (err == ERR_OK) {
         err = link_names(folder, files, count, error);
     }
-    return err == ERR_OK ? sweep(path, folder, data_name, files, count, error) : err;
+    return err == ERR_OK ? sweep(path, folder, data_name, error) : err;
 }
 
 /* Remove the link at `below`, if any. As with the kubelet, a mount point hides the

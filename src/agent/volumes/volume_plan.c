@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/volumes/volume_plan.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/c_string.h"
 #include "agent/huge_pages/huge_pages.h"
 #include "agent/volumes/volume_downward.h"
 #include "base/base64.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "schema/field/field.h"
 #include "schema/pod/pod_resources.h"
@@ -104,9 +106,6 @@ static enum err plan_projected(const struct doc *pod, const struct doc *projecte
     for (uint32_t i = 0; sources != NULL && sources->type == DOC_ARRAY && i < sources->count; i++) {
         size_t count = plan->parts_count;
 
-        if (count == VOLUME_PARTS_MAX) {
-            return error_set(error, ERR_TOO_MANY, "more than %d sources", VOLUME_PARTS_MAX);
-        }
         for (size_t j = 0; j < sizeof part_kinds / sizeof part_kinds[0]; j++) {
             const struct doc *spec = doc_lookup(&sources->elements[i], part_kinds[j].projected);
 
@@ -130,7 +129,8 @@ static enum err plan_files(const struct doc *pod, const struct doc *volume, stru
     plan->type = VOLUME_FILES;
     /* The kubelet's modes. Containers mount these volumes read-only. */
     plan->root_mode = doc_lookup(volume, "configMap") != NULL ? 0777 : 01777;
-    plan->parts = arena_alloc_array(arena, VOLUME_PARTS_MAX, sizeof *plan->parts);
+    plan->parts = arena_alloc_array(
+        arena, (size_t)tree_count(tree_at(projected, "sources")) + 1, sizeof *plan->parts);
     if (plan->parts == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
@@ -371,7 +371,7 @@ struct collector {
     const struct volume_plan *plan;
     struct arena *arena;
     struct volume_file *files;
-    size_t count;
+    size_t count, capacity;
     struct error *error;
 };
 
@@ -398,9 +398,8 @@ static bool is_inside(struct bytes path)
     struct bytes rest = path;
     struct bytes part;
 
-    if (path.size == 0 || path.size > VOLUME_FILE_PATH_MAX || path.base[0] == '/' ||
-        path.base[path.size - 1] == '/' || memchr(path.base, 0, path.size) != NULL ||
-        text_begins(path, "..")) {
+    if (path.size == 0 || path.base[0] == '/' || path.base[path.size - 1] == '/' ||
+        memchr(path.base, 0, path.size) != NULL || text_begins(path, "..")) {
         return false;
     }
     while (text_next(&rest, '/', &part)) {
@@ -414,24 +413,20 @@ static bool is_inside(struct bytes path)
 static enum err add_file(
     struct collector *collector, struct bytes path, uint32_t mode, struct bytes content)
 {
-    struct volume_file *file = NULL;
+    struct volume_file *file = &collector->files[collector->count];
 
+    CHECK(collector->count < collector->capacity);
     path = clean_path(path, collector->arena);
+    if (path.size > VOLUME_FILE_PATH_MAX) {
+        return error_set(collector->error, ERR_TOO_BIG,
+            "the path \"%.60s...\" is longer than the limit of %d bytes", (const char *)path.base,
+            VOLUME_FILE_PATH_MAX);
+    }
     if (!is_inside(path)) {
         return error_set(collector->error, ERR_INVALID,
             "the path \"%.*s\" is not inside the volume", TEXT_OF(path));
     }
-    for (size_t i = 0; i < collector->count && file == NULL; i++) {
-        if (text_is(path, collector->files[i].path)) {
-            file = &collector->files[i];
-        }
-    }
-    if (file == NULL && collector->count == VOLUME_FILES_MAX) {
-        return error_set(collector->error, ERR_TOO_MANY, "more than %d files", VOLUME_FILES_MAX);
-    }
-    if (file == NULL) {
-        file = &collector->files[collector->count++];
-    }
+    collector->count++;
     file->path = c_string_of(collector->arena, path);
     file->mode = mode & 0777;
     file->user = 0;
@@ -600,31 +595,86 @@ static enum err add_token(struct collector *collector, const struct volume_part 
         return error_set(collector->error, ERR_NOT_FOUND,
             "failed to fetch token: serviceaccount \"%s\" not found", part->ask.name);
     }
-    path = clean_path(path, collector->arena);
     err = add_file(collector, path, is_private ? 0600 : collector->plan->mode, doc_bytes(token));
-    for (size_t i = 0; i < collector->count && err == ERR_OK && user > 0; i++) {
-        if (text_is(path, collector->files[i].path)) {
-            collector->files[i].user = (uint32_t)user;
-        }
+    if (err == ERR_OK && user > 0) {
+        collector->files[collector->count - 1].user = (uint32_t)user;
     }
     return err;
 }
 
-/* A file where another one needs a folder. */
-static enum err refuse_overlaps(const struct collector *collector)
+/* An upper bound. */
+static size_t count_files(const struct volume_part *part)
 {
+    const size_t items = tree_count(tree_at(part->spec, "items"));
+    const struct doc *data = doc_lookup(part->answer, "data");
+    const struct doc *binary = doc_lookup(part->answer, "binaryData");
+
+    if (items > 0) {
+        return items;
+    }
+    return 1 + (data != NULL && data->type == DOC_OBJECT ? (size_t)data->count : 0) +
+           (binary != NULL && binary->type == DOC_OBJECT ? binary->count : 0);
+}
+
+static int rank_of(char character)
+{
+    return character == '/' ? 1 : 2 * (uint8_t)character;
+}
+
+/* A path comes directly before those below it. Equal paths keep their order in the array. */
+static int compare_files(const void *left, const void *right)
+{
+    const struct volume_file *one = *(struct volume_file *const *)left;
+    const struct volume_file *other = *(struct volume_file *const *)right;
+    size_t i = 0;
+
+    while (one->path[i] != '\0' && one->path[i] == other->path[i]) {
+        i++;
+    }
+    if (one->path[i] == other->path[i]) {
+        return (one > other) - (one < other);
+    }
+    return rank_of(one->path[i]) - rank_of(other->path[i]);
+}
+
+/* Of files with the same path, the last one wins and takes the place of the first. Refuses a file
+ * where another one needs a directory. */
+static enum err merge_files(struct collector *collector)
+{
+    struct volume_file **sorted =
+        arena_alloc_array(collector->arena, collector->count + 1, sizeof(struct volume_file *));
+    struct volume_file *previous = NULL;
+    size_t kept = 0;
+
+    if (sorted == NULL) {
+        return error_set(collector->error, ERR_NO_MEMORY, "out of memory");
+    }
     for (size_t i = 0; i < collector->count; i++) {
-        const char *path = collector->files[i].path;
+        sorted[i] = &collector->files[i];
+    }
+    qsort(sorted, collector->count, sizeof(struct volume_file *), compare_files);
+    for (size_t i = 0; i < collector->count; i++) {
+        const char *path = sorted[i]->path;
+        const size_t size = previous == NULL ? 0 : strlen(previous->path);
+        const bool has_prefix = previous != NULL && strncmp(path, previous->path, size) == 0;
 
-        for (size_t j = 0; j < collector->count; j++) {
-            const char *other = collector->files[j].path;
-
-            if (text_begins(bytes_of_string(other), path) && other[strlen(path)] == '/') {
-                return error_set(collector->error, ERR_INVALID,
-                    "\"%s\" is both a file and a parent directory of \"%s\"", path, other);
-            }
+        if (has_prefix && path[size] == '/') {
+            return error_set(collector->error, ERR_INVALID,
+                "\"%s\" is both a file and a parent directory of \"%s\"", previous->path, path);
+        }
+        if (has_prefix && path[size] == '\0') {
+            *previous = *sorted[i];
+            sorted[i]->path = NULL;
+        } else {
+            previous = sorted[i];
         }
     }
+    for (size_t i = 0; i < collector->count; i++) {
+        if (collector->files[i].path != NULL) {
+            collector->files[kept++] = collector->files[i];
+        }
+    }
+    collector->count = kept;
     return ERR_OK;
 }
 
@@ -634,7 +684,10 @@ enum err volume_plan_files(const struct doc *pod, const struct volume_plan *plan
     struct collector collector = {.pod = pod, .plan = plan, .arena = arena, .error = error};
     enum err err = ERR_OK;
 
-    collector.files = arena_alloc_array(arena, VOLUME_FILES_MAX, sizeof *collector.files);
+    for (size_t i = 0; i < plan->parts_count; i++) {
+        collector.capacity += count_files(&plan->parts[i]);
+    }
+    collector.files = arena_alloc_array(arena, collector.capacity + 1, sizeof *collector.files);
     if (collector.files == NULL) {
         return error_set(error, ERR_NO_MEMORY, "out of memory");
     }
@@ -646,7 +699,7 @@ enum err volume_plan_files(const struct doc *pod, const struct volume_plan *plan
                                                  : add_object(&collector, part);
     }
     if (err == ERR_OK) {
-        err = refuse_overlaps(&collector);
+        err = merge_files(&collector);
     }
     if (err == ERR_OK) {
         *out_files = collector.files;

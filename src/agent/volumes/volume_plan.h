@@ -7,7 +7,7 @@
  *
  * Owner    everything lies in the arena, or in the documents given.
  * Thread   any: pure functions.
- * Limit    VOLUME_PARTS_MAX sources of a projected volume, VOLUME_FILES_MAX files.
+ * Limit    VOLUME_FILE_PATH_MAX bytes of a file's path. The arena bounds the sources and files.
  * Promise  names and paths of files stay inside the volume: relative, without "..".
  */
 #ifndef AGENT_VOLUMES_VOLUME_PLAN_H
@@ -16,8 +16,6 @@
 #include "agent/volumes/csi_plan.h"
 #include "agent/volumes/volumes.h"
 
-#define VOLUME_PARTS_MAX 64
-#define VOLUME_FILES_MAX 4096
 #define VOLUME_FILE_PATH_MAX 512
 
 enum volume_type {
@@ -101,7 +99,7 @@ uint64_t volume_plan_memory_size(const struct doc *pod, const struct volume_plan
 int64_t volume_storage(const struct doc *resources);
 
 /* The files of a plan of type VOLUME_FILES whose asks were answered; later parts win.
- * ERR_NOT_FOUND: an object or one of its keys is missing; ERR_INVALID; ERR_TOO_MANY; ERR_NO_MEMORY.
+ * ERR_NOT_FOUND: an object or one of its keys is missing; ERR_INVALID; ERR_TOO_BIG; ERR_NO_MEMORY.
  */
 MUST_USE enum err volume_plan_files(const struct doc *pod, const struct volume_plan *plan,
     struct arena *arena, struct volume_file **out_files, size_t *out_count, struct error *error);

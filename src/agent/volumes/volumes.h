@@ -33,8 +33,8 @@
 #include "base/err.h"
 #include "base/error.h"
 
-#define VOLUMES_COUNT_MAX 256
-#define VOLUMES_MOUNTS_MAX 256
+#define VOLUMES_COUNT_MAX 1024
+#define VOLUMES_MOUNTS_MAX 1024
 #define VOLUMES_PATH_MAX 1024
 #define VOLUMES_TEXT_MAX (1u << 20)
 

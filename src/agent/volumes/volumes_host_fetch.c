@@ -288,7 +288,7 @@ static void on_answered(void *data, const struct error *error, const struct doc 
                 return;
             }
         } else {
-            error_set(&cause, cause.code, "cannot prepare the volume's content: %s",
+            error_set(&cause, ERR_NO_MEMORY, "cannot prepare the volume's content: %s",
                 err_text(cause.code));
         }
     }

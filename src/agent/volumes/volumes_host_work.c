@@ -21,7 +21,6 @@
 
 #define EMPTY_MODE 0777
 #define MEMORY_MODE 01777 /* The default of tmpfs, which the kubelet keeps. */
-#define SECRETS_SIZE_MAX (16u << 20)
 #define LISTED_MAX 65536
 
 const char *volumes_host_join(struct volumes_call *call, const char *a, const char *b)
@@ -64,10 +63,9 @@ static enum err write_files(struct volumes_call *call, const struct volume_plan 
     size_t count = 0;
     enum err err = volume_plan_files(&call->pod, plan, &call->arena, &files, &count, error);
 
-    if (err == ERR_OK) {
+    if (err == ERR_OK) { /* Only the agent writes here, so the tmpfs needs no size of its own. */
         err = plan->is_secret
-                  ? volume_disk_memory(
-                        path, SECRETS_SIZE_MAX, plan->root_mode, group_of(&call->pod), error)
+                  ? volume_disk_memory(path, 0, plan->root_mode, group_of(&call->pod), error)
                   : volume_disk_folder(path, plan->root_mode, group_of(&call->pod), error);
     }
     return err == ERR_OK ? volume_disk_files(path, files, count, group_of(&call->pod), error) : err;
@@ -299,13 +297,16 @@ void volumes_host_add_key(struct volumes_call *call, const char *key)
     call->keys[call->keys_count++] = key;
 }
 
+_Static_assert(VOLUMES_HOST_MEMORY_MAX >> 20 == 128, "the message names the limit");
+
 void volumes_host_fail(
     struct volumes_call *call, struct volume_plan *plan, const struct error *cause)
 {
     plan->has_failed = true;
     if (call->volume_error.code == ERR_OK) {
         error_set(&call->volume_error, cause->code,
-            "MountVolume.SetUp failed for volume \"%.63s\" : %.400s", plan->name, cause->text);
+            "MountVolume.SetUp failed for volume \"%.63s\" : %.400s%s", plan->name, cause->text,
+            cause->code == ERR_NO_MEMORY ? " (the limit for a pod's volumes is 128 MiB)" : "");
     }
 }
 

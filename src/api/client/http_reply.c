@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/client/http_reply.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #include "api/http/http_head.h"
 #include "base/text.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "base/url_parts.h"
 #include "schema/moment.h"
 
@@ -71,6 +73,26 @@ static enum err read_status_line(struct bytes line, struct http_reply *reply)
     }
     reply->code = code;
     reply->keeps_alive = line.base[7] == '1';
+    return ERR_OK;
+}
+
+/* "HTTP/2.0   999": ReadResponse in Go's net/http checks only the number of digits. */
+static enum err read_lenient_status_line(struct bytes line, struct http_reply *reply)
+{
+    struct bytes version, code = bytes_of(NULL, 0);
+    uint64_t number;
+
+    if (!text_next(&line, ' ', &version) || version.size != 8 || !text_begins(version, "HTTP/") ||
+        !isdigit(version.base[5]) || version.base[6] != '.' || !isdigit(version.base[7])) {
+        return ERR_MALFORMED;
+    }
+    while (code.size == 0 && text_next(&line, ' ', &code)) {
+    }
+    if (code.size != 3 || !text_read_uint(code, &number) || number < 100) {
+        return ERR_MALFORMED;
+    }
+    reply->code = (unsigned)number;
+    reply->keeps_alive = memcmp(version.base, "HTTP/1.1", version.size) >= 0;
     return ERR_OK;
 }
 
@@ -153,28 +175,87 @@ static enum err read_headers(struct bytes rest, struct http_reply *reply)
     return err != ERR_OK ? err : reply->is_chunked && reply->has_length ? ERR_MALFORMED : ERR_OK;
 }
 
+/* Whether a name is a token apart from its spaces, and a value has no control character. */
+static bool is_tolerable(struct bytes name, struct bytes value)
+{
+    struct bytes word;
+
+    if (name.size == 0) {
+        return false;
+    }
+    while (text_next(&name, ' ', &word)) {
+        if (word.size > 0 && !http_name_is_valid(word)) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < value.size; i++) {
+        if (iscntrl(value.base[i]) && value.base[i] != '\t') {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_folded(struct bytes rest)
+{
+    return text_begins(rest, " ") || text_begins(rest, "\t");
+}
+
+/* Of a folded field, the first line with a value counts (RFC 9112, 5.2). HTTP/1.0 has no chunks,
+ * and otherwise they override a length (RFC 9112, 6.3). */
+static enum err read_lenient_headers(struct bytes rest, struct http_reply *reply)
+{
+    const bool has_chunks = reply->keeps_alive;
+    struct bytes line, name, value;
+
+    if (is_folded(rest)) {
+        return ERR_MALFORMED;
+    }
+    while (next_line(&rest, &line) && line.size > 0) {
+        const uint8_t *colon = memchr(line.base, ':', line.size);
+
+        if (colon == NULL) {
+            return ERR_MALFORMED;
+        }
+        name = bytes_of(line.base, (size_t)(colon - line.base));
+        value = text_trim(bytes_of(colon + 1, line.size - name.size - 1));
+        while (is_folded(rest) && next_line(&rest, &line)) {
+            value = value.size > 0 ? value : text_trim(line);
+        }
+        if (!is_tolerable(name, value)) {
+            return ERR_MALFORMED;
+        }
+        if (has_chunks || !text_is_alike(name, "transfer-encoding")) {
+            TRY(read_header(name, value, reply));
+        }
+    }
+    reply->has_length = reply->has_length && !reply->is_chunked;
+    reply->chunks.allows_padding = true;
+    return ERR_OK;
+}
+
 /* Read a whole head; informational ones leave the reply at its beginning. */
 static enum err read_head(struct bytes text, struct http_reply *reply)
 {
     struct bytes whole = text;
     struct bytes line;
-    enum err err;
 
     do {
         if (!next_line(&text, &line)) {
             return ERR_MALFORMED;
         }
-    } while (line.size == 0);
-    err = read_status_line(line, reply);
-    if (err == ERR_OK) {
-        err = read_headers(text, reply);
-    }
-    if (err != ERR_OK) {
-        return err;
+    } while (line.size == 0 && !reply->is_lenient);
+    if (reply->is_lenient) {
+        TRY(read_lenient_status_line(line, reply));
+        TRY(read_lenient_headers(text, reply));
+    } else {
+        TRY(read_status_line(line, reply));
+        TRY(read_headers(text, reply));
     }
     if (reply->code < 200 && reply->code != 101) {
         *reply = (struct http_reply){.is_bodiless = reply->is_bodiless,
             .is_connect = reply->is_connect,
+            .is_lenient = reply->is_lenient,
             .head = reply->head};
         return ERR_OK;
     }

@@ -29,9 +29,12 @@ struct http_reply {
     bool has_length;  /* Else and unless chunked the body ends with the connection. */
     bool is_bodiless; /* Answers HEAD. */
     bool is_connect;  /* Answers CONNECT: a success is reported as 101. Set it after init. */
-    bool has_body;    /* Something may follow the head. */
-    uint64_t size;    /* Of the body as the head tells it, where has_length. */
-    uint64_t left;    /* Bytes of it still to come. */
+    /* Accept what Go's net/http does: folded fields, spaces in names, any version and code, and
+     * Content-Length beside chunks. Only for a head that is not forwarded. Set it after init. */
+    bool is_lenient;
+    bool has_body; /* Something may follow the head. */
+    uint64_t size; /* Of the body as the head tells it, where has_length. */
+    uint64_t left; /* Bytes of it still to come. */
     bool has_retry_after;
     uint64_t retry_after_s; /* Retry-After in seconds; 0: not told. */
     uint64_t date_ms;       /* The Date header as a wall time; 0 if there is none. */

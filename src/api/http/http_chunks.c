@@ -24,6 +24,10 @@ static enum err read_size(struct http_chunks *chunks, struct bytes line)
     uint64_t size = 0;
     size_t i;
 
+    while (chunks->allows_padding && line.size > 0 &&
+           (line.base[line.size - 1] == ' ' || line.base[line.size - 1] == '\t')) {
+        line.size--;
+    }
     for (i = 0; i < line.size; i++) {
         uint8_t letter = line.base[i];
         unsigned digit = (unsigned)letter - '0';

@@ -29,8 +29,9 @@ enum http_chunks_phase {
 
 struct http_chunks {
     enum http_chunks_phase phase;
-    uint64_t left;     /* Bytes of the present chunk. */
-    unsigned trailers; /* Seen so far. */
+    uint64_t left;       /* Bytes of the present chunk. */
+    unsigned trailers;   /* Seen so far. */
+    bool allows_padding; /* Blanks may end a size line. */
 };
 
 /* Decode what there is of `input`: append the body's bytes to `body` and say how many bytes of

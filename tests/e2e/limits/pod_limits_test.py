@@ -38,16 +38,6 @@ def mounts(count):
     return mounted(count, emptyDir={})
 
 
-def sources(count):
-    return mounted(projected={"sources": [{"downwardAPI": {"items": [
-        {"path": "f%d" % i, "fieldRef": {"fieldPath": "metadata.name"}}]}} for i in range(count)]})
-
-
-def files(count):
-    return mounted(configMap={"name": "keys",
-                              "items": [{"key": "k0", "path": "f%d" % i} for i in range(count)]})
-
-
 def variables(count):
     """The Service "kubernetes" adds a few, so one ConfigMap's worth is left free."""
     return {}, {"envFrom": [{"prefix": "p%d" % i, "configMapRef": {"name": "keys"}}
@@ -63,8 +53,7 @@ def ports(count):
                           for i in range(count)]}
 
 
-CASES = [(volumes, 256), (mounts, 256), (sources, 64), (files, 4096), (variables, 32768),
-         (groups, 256), (ports, 128)]
+CASES = [(volumes, 1024), (mounts, 1024), (variables, 32768), (groups, 1024), (ports, 1024)]
 
 
 def pod(name, spec, container):
@@ -72,6 +61,23 @@ def pod(name, spec, container):
         "restartPolicy": "Never", "automountServiceAccountToken": False, **spec,
         "containers": [{"name": "a", "image": machine.image()[0] + ":1",
                         "command": ["/bin/busybox", "true"], **container}]}}
+
+
+def large_volume(here):
+    """The sources and files of a volume have no limit. Each file takes a page of a tmpfs, and an
+    update needs room for both versions."""
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "large"},
+              "stringData": {"k%d" % i: "old" for i in range(5000)}}
+    items = [{"path": "f%d" % i, "fieldRef": {"fieldPath": "metadata.name"}} for i in range(200)]
+    spec, container = mounted(projected={"sources": [
+        {"secret": {"name": "large"}}, *({"downwardAPI": {"items": [one]}} for one in items)]})
+    create(here, secret, pod("large", {**spec, "terminationGracePeriodSeconds": 1},
+                             {**container, "command": ["/bin/busybox", "sleep", "3600"]}))
+    read = ("exec", "large", "--", "sh", "-c", "echo $(cat /m/0/k4999) $(ls /m/0 | wc -l)")
+    here.await_output(*read, expect="^old 5200$")
+    here.k("patch", "secret", "large", "-p", '{"data":{"k0":null},"stringData":{"k4999":"new"}}')
+    here.await_output(*read, expect="^new 5199$")
+    here.k("delete", "pod", "large")
 
 
 def tracked_pods(here):
@@ -94,19 +100,23 @@ def tracked_pods(here):
 
 
 def run(here, words):
-    chosen = selection.chosen([*(case for case, _ in CASES), tracked_pods], words)
+    others = [large_volume, tracked_pods]
+    chosen = selection.chosen([*(case for case, _ in CASES), *others], words)
     create(here, {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "keys"},
                   "data": {"k%d" % i: "" for i in range(KEYS)}})
     for case, limit in CASES:
         name = case.__name__
         if case in chosen:
-            create(here, pod(name + "-past", *case(10 * limit)), pod(name, *case(limit)))
+            create(here, pod(name + "-past", *case(10 * limit)))
             expect_warning(here, name + "-past", " %d" % limit)
+            here.k("delete", "pod", name + "-past")
+            create(here, pod(name, *case(limit)))
             here.until(lambda name=name: "Completed" in here.k("get", "pod", name, tells=False),
                        "the pod at the limit of %s has run" % name)
-            here.k("delete", "pod", name, name + "-past")
-    if tracked_pods in chosen:
-        tracked_pods(here)
+            here.k("delete", "pod", name)
+    for case in others:
+        if case in chosen:
+            case(here)
 
 
 if __name__ == "__main__":

@@ -16,6 +16,9 @@ NUMBERS = itertools.count(1)
 PORTS = itertools.cycle(range(11000, 30000))
 # Longer than any delay on an overloaded machine.
 AMPLE_S = 900
+# A probe with this period keeps its settings. A new kubelet starts at a random point of it.
+RARE_S = 10 ** 8
+LARGE_KEYS = 4200
 KERNEL_FILES = [
     *("/proc/sys/" + name for name in (
         "kernel/hostname", "kernel/shm_rmid_forced", "net/ipv4/ip_unprivileged_port_start",
@@ -49,7 +52,7 @@ def instrument_container(container, ports):
             handler["exec"] = {"command": ["/twin/" + kind, *handler["exec"]["command"]]}
         if "grpc" in handler:
             handler["tcpSocket"] = {"port": handler.pop("grpc")["port"]}
-        if kind in PROBES:
+        if kind in PROBES and handler.get("periodSeconds") != RARE_S:
             handler.update(periodSeconds=2, timeoutSeconds=AMPLE_S,
                            initialDelaySeconds=min(handler.get("initialDelaySeconds", 0), 1),
                            failureThreshold=1 if "exec" in handler and kind != "startupProbe"
@@ -139,6 +142,8 @@ class Instance:
 
     def create_sources(self):
         for (resource, name), keys in referenced_keys(self.spec).items():
+            if name == "large":
+                keys = {"k%d" % number for number in range(LARGE_KEYS)}
             if name != "absent":
                 self.post(resource, name, **{"stringData" if resource == "secrets" else "data": {
                     key: "%s of %s $(TWIN_NAME)" % (key, name) for key in keys - {"absent"}}})
@@ -150,7 +155,7 @@ class Instance:
             "is_init": "yes" if is_init(self.spec, container) else "",
             "ports": " ".join({str(named.get(one["port"], one["port"]))
                                for one in endpoints(container)}),
-            "mounts": " ".join(sorted(mounts - {"/twin-out"} | {"/var/run/secrets"})),
+            "mounts": " ".join(sorted(mounts - {"/twin-out", "/large"} | {"/var/run/secrets"})),
             "kernel_files": " ".join(KERNEL_FILES),
             "message": "" if container.get("terminationMessagePolicy", "File") != "File"
             else container.get("terminationMessagePath", "/dev/termination-log")}

@@ -32,10 +32,10 @@
   match:
   - 'terminated\.message \| (.*)\\n \| \1\\r\\n$'
 - case: The size of a volume with Secrets or tokens
-  reckon: 16 MiB instead of the pod's memory limit
+  reckon: Half of the node's memory instead of the pod's memory limit
   reason: Only the agent writes to it, and a tiny limit then causes no mount error
   match:
-  - ' size \S+ \(secret\) \| \d+k \| 16384k$'
+  - ' size \S+ \(secret\) \| \d+k \| (\d+k|-)$'
 - case: '`downwardAPI` volumes, and `projected` ones without Secrets or tokens'
   reckon: Are on disk; the kubelet uses tmpfs
   reason: They hold nothing secret, and each tmpfs costs memory

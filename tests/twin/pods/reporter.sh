@@ -11,6 +11,7 @@ umask 0
 log() { line="$TWIN_NAME $*" && echo "${line//$'\n'/ }" >>/twin-out/journal; }
 # Nobody writes to this FIFO. Unlike sleep, read needs no process.
 pause() { read -r -t 0.3 _ <>/twin-out/fifo; }
+linger() { read -r -t 2 _ <>/twin-out/fifo; }
 await() { until "$@"; do pause; done; }
 
 report() {
@@ -46,10 +47,21 @@ http)
     read -r method path _
     [ "$path" != /stop ] || log "preStop $method"
     while read -r line && [ ${#line} -gt 1 ]; do :; done
-    printf 'HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n' ;;
+    case $path in
+    /odd)
+        printf 'HTTP/1.1  200\r\nFolded: a\r\n b\r\nSpace : c\r\nContent-Length: 9\r\n'
+        printf 'Transfer-Encoding: chunked\r\n\r\n2 \r\nok\r\n0\r\n\r\n' ;;
+    /slow)
+        printf 'HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\n'
+        linger
+        log "preStop $method"
+        printf ok ;;
+    *) printf 'HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n' ;;
+    esac ;;
 postStart | preStop)
     await test -e "$own.run"
     pause # A node that does not wait for the hook gets the order wrong.
+    [ "$1" != slow ] || linger
     log "${0##*/} $(id -u):$(id -G) $(pwd -P) $*"
     [ "$1" != fail ] ;;
 *Probe)
@@ -62,6 +74,7 @@ postStart | preStop)
         trap "log signal $signal; pause; finish 0" $signal
     done
     run=$(($(grep -c "^$TWIN_NAME start$" /twin-out/journal) + 1))
+    [ "$1" != slow ] || linger
     for port in $ports; do
         nc -ll -p "$port" -e /twin/http &>/dev/null &
     done

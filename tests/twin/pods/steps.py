@@ -5,7 +5,7 @@ A step acts on an instance, and returns a function that tells when the node has 
 """
 
 from tests.twin.pods import facts, inputs
-from tests.twin.pods.instance import handlers, instrument_container, is_init
+from tests.twin.pods.instance import RARE_S, handlers, instrument_container, is_init
 from tests.twin.pods.lab import IMAGE
 
 STUCK = {"CreateContainerConfigError", "CreateContainerError", "ErrImageNeverPull"}
@@ -124,6 +124,12 @@ def update_sources(one):
     return lambda: one.count("main", "updated")
 
 
+def update_large(one):
+    one.api.ask("PATCH", one.root + "secrets/large", {"data": {"k0": None, "c": "bmV3"}})
+    one.order("main", "await test -e /large/c -a ! -L /large/k0; set -- /large/*; log updated $#")
+    return lambda: one.count("main", "updated")
+
+
 def debug(one):
     container = instrument_container({"name": "debugger", "targetContainerName": "main",
                                       "securityContext": {"runAsUser": 1000}}, {})
@@ -174,3 +180,20 @@ CHANGES = {
                ["resources"]),
     "expire": (expire, {}, []),
 }
+# The changes that generated pods get.
+GENERATED = list(CHANGES)
+CHANGES["update-large"] = (update_large, {
+    "volumes": [{"name": "large", "secret": {"secretName": "large"}}],
+    **main_has(volumeMounts=[{"name": "large", "mountPath": "/large"}])}, [])
+
+ONE_FAILURE = {"tcpSocket": {"port": 80}, "periodSeconds": RARE_S, "failureThreshold": 1}
+# Cases that every run has, because they need more time or space than a generated pod gets.
+FIXED = [
+    {"name": "slow-starter", "change": "none", "parts": {"main": main_has(
+        args=["slow"], livenessProbe=ONE_FAILURE,
+        readinessProbe={"httpGet": {"port": 80, "path": "/odd"}})}},
+    {"name": "long-hooks", "change": "none", "parts": {"main": main_has(lifecycle={
+        "postStart": {"exec": {"command": ["slow"]}},
+        "preStop": {"httpGet": {"port": 80, "path": "/slow"}}})}},
+    {"name": "large-volume", "change": "update-large", "parts": {"main": main_has()}},
+]

@@ -131,8 +131,9 @@ static void pages_are_judged_by_their_code(void **cmocka_state)
         enum err expected;
         const char *text;
     } cases[] = {{"HTTP/1.1 204 No Content\r\n\r\n", ERR_OK, ""},
-        {"HTTP/1.1 302 Found\r\nContent-Length: 100\r\n\r\n", ERR_OK, ""},
-        {"HTTP/1.1 500 Oh\r\n\r\n", ERR_INVALID, "HTTP probe failed with statuscode: 500"},
+        {"HTTP/1.1 302 Found\r\nContent-Length: 0\r\n\r\n", ERR_OK, ""},
+        {"HTTP/1.1 500 Oh\r\nContent-Length: 0\r\n\r\n", ERR_INVALID,
+            "HTTP probe failed with statuscode: 500"},
         {"", ERR_TIMEOUT, "context deadline exceeded"}};
 
     (void)cmocka_state;
@@ -225,11 +226,11 @@ static const char *play(const char *const *answers, const char *fields)
 
 static void redirects_are_followed_on_the_same_host(void **cmocka_state)
 {
-    static const char *const missing[] = {
-        "HTTP/1.1 302 Found\r\nLocation: /health/\r\n\r\n", "HTTP/1.1 404 No\r\n\r\n"};
+    static const char *const missing[] = {"HTTP/1.1 302 Found\r\nLocation: /health/\r\n\r\n",
+        "HTTP/1.1 404 No\r\nContent-Length: 0\r\n\r\n"};
     static const char *const elsewhere[] = {
         "HTTP/1.1 302 Found\r\nLocation: http://else.test/\r\nContent-Length: 5\r\n\r\nFound"};
-    const char *circle[12];
+    const char *circle[10];
 
     (void)cmocka_state;
     assert_string_equal(play(missing, "\"path\":\"/health\""),
@@ -250,7 +251,7 @@ static void redirects_are_followed_on_the_same_host(void **cmocka_state)
 
 static void fields_of_the_probe_replace_the_defaults(void **cmocka_state)
 {
-    static const char *const fine[] = {"HTTP/1.0 200 OK\n\n"};
+    static const char *const fine[] = {"HTTP/1.0 200 OK\nContent-Length: 0\n\n"};
     static const char *const fields =
         "\"path\":\"a b#c\",\"httpHeaders\":[{\"name\":\"user-agent\",\"value\":\"me\"},"
         "{\"name\":\"Accept\",\"value\":\"\"},{\"name\":\"Host\",\"value\":\"a.test\"},"
@@ -272,7 +273,7 @@ static void on_opened(void *data)
 
 static void on_input(void *data, struct bytes chunk)
 {
-    struct bytes answer = bytes_of_string("HTTP/1.1 403 Who\r\n\r\n");
+    struct bytes answer = bytes_of_string("HTTP/1.1 403 Who\r\nContent-Length: 0\r\n\r\n");
 
     (void)data;
     assert_memory_equal(chunk.base, "GET /x HTTP/1.1\r\n", 17);
@@ -448,7 +449,7 @@ static void what_cannot_be_done_is_told(void **cmocka_state)
 
 static void any_response_satisfies_a_hook(void **cmocka_state)
 {
-    static const char *const missing[] = {"HTTP/1.1 404 No\r\n\r\n"};
+    static const char *const missing[] = {"HTTP/1.1 404 No\r\nContent-Length: 0\r\n\r\n"};
 
     (void)cmocka_state;
     is_hook = true;

@@ -14,7 +14,7 @@
 #include <sys/socket.h>
 
 #include "agent/probes/probe_relay.h"
-#include "support/confinement/inline_child.h"
+#include "support/confinement/child_rig.h"
 #include "support/paper_container.h"
 #include "support/posix_world.h"
 #include "support/runtime_paper.h"
@@ -215,12 +215,76 @@ static void a_node_short_of_memory_fails_no_container(void **cmocka_state)
     posix_world_deinit(&world);
 }
 
+struct verdict {
+    struct env *env;
+    uint64_t failed_ms; /* When the first failure was decided. */
+};
+
+static void on_verdict(void *data, bool is_success, bool is_decided, const char *text)
+{
+    struct verdict *verdict = data;
+
+    (void)text;
+    assert_false(is_success);
+    if (is_decided && verdict->failed_ms == 0) {
+        verdict->failed_ms = env_now_ms(verdict->env);
+    }
+}
+
+/* The simulated seconds until a probe that always fails has reached its threshold. */
+static uint64_t seconds_to_fail(const char *json, bool is_fatal, bool is_hurried)
+{
+    struct arena arena = {.size_max = 1 << 16};
+    struct doc doc = wire_vector_json(json, &arena);
+    struct verdict verdict = {0};
+    struct child_rig rig = {0};
+    struct prober *prober;
+    uint64_t began_ms;
+
+    child_rig_init(&rig, INLINE_SCRIPTED);
+    child_rig_run(&rig, 1000);
+    verdict.env = rig.env;
+    began_ms = env_now_ms(rig.env);
+    assert_int_equal(prober_create(&(struct prober_options){.env = rig.env,
+                                       .doc = &doc,
+                                       .is_fatal = is_fatal,
+                                       .container_id = "c1",
+                                       .address = "node",
+                                       .on_probed = on_verdict,
+                                       .data = &verdict},
+                         &prober),
+        ERR_OK);
+    if (is_hurried) {
+        prober_hurry(prober);
+    }
+    child_rig_run(&rig, 100000);
+    prober_destroy(&prober);
+    child_rig_deinit(&rig);
+    arena_deinit(&arena);
+    return (verdict.failed_ms - began_ms) / 1000;
+}
+
+static void a_container_gets_its_delay_and_all_periods_before_it_is_killed(void **cmocka_state)
+{
+    static const char delayed[] =
+        "{\"initialDelaySeconds\":7,\"periodSeconds\":4,\"failureThreshold\":5}";
+
+    (void)cmocka_state;
+    for (int is_hurried = 0; is_hurried < 2; is_hurried++) {
+        assert_int_equal(seconds_to_fail("{}", true, is_hurried), 30);
+        assert_int_equal(seconds_to_fail("{\"failureThreshold\":1}", true, is_hurried), 10);
+        assert_int_equal(seconds_to_fail(delayed, true, is_hurried), 27);
+        assert_int_equal(seconds_to_fail("{}", false, is_hurried), 20);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_threshold_is_reached_by_as_many_in_a_row),
         cmocka_unit_test(a_program_that_listens_a_little_later_is_not_waited_for_a_whole_period),
         cmocka_unit_test(looks_between_two_periods_do_not_count_as_failures),
+        cmocka_unit_test(a_container_gets_its_delay_and_all_periods_before_it_is_killed),
         cmocka_unit_test(a_node_short_of_memory_fails_no_container),
     };
 

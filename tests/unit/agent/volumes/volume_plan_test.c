@@ -270,12 +270,36 @@ static void a_field_with_a_nul_does_not_count_as_unset(void **cmocka_state)
         ERR_INVALID);
 }
 
+static void paths_are_merged_and_checked(void **cmocka_state)
+{
+    static const char format[] = "{\"name\":\"v\",\"configMap\":{\"name\":\"m\",\"items\":["
+                                 "{\"key\":\"a\",\"path\":\"d\"},{\"key\":\"a\",\"path\":\"d-e\"},"
+                                 "{\"key\":\"b\",\"path\":\"%s\"}]}}";
+    const struct doc answer = parse("{\"data\":{\"a\":\"1\",\"b\":\"2\"}}");
+    char path[VOLUME_FILE_PATH_MAX + 2] = "", json[1024];
+    const char *const paths[] = {"d/e", path, "d"};
+    const enum err results[] = {ERR_INVALID, ERR_TOO_BIG, ERR_OK};
+
+    (void)cmocka_state;
+    memset(path, 'p', sizeof path - 1);
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        snprintf(json, sizeof json, format, paths[i]);
+        assert_int_equal(make(json), ERR_OK);
+        plan.parts[0].answer = &answer;
+        assert_int_equal(fill(), results[i]);
+    }
+    assert_int_equal(count, 2);
+    assert_file(0, "d", 0644, "2");
+    assert_file(1, "d-e", 0644, "1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             a_field_with_a_nul_does_not_count_as_unset, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_git_repo_volume_is_refused, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(paths_are_merged_and_checked, set_up, tear_down),
         cmocka_unit_test_setup_teardown(kinds_are_told_apart, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_claim_leads_to_its_volume, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_config_map_gives_all_its_keys, set_up, tear_down),
