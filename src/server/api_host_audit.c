@@ -6,8 +6,25 @@
 #include "api/front.h"
 #include "base/auto.h"
 #include "base/trace.h"
+#include "base/version_skew.h"
 #include "server/api_host.h"
 #include "server/data_dir.h"
+#include "server/join_record.h"
+#include "state/level.h"
+
+/* Versions before 0.11.0 leave no file however they stop. Reports name the time in which they ran
+ * from the same record. */
+static bool ran_old_version(const struct api_host_options *options)
+{
+    char name[JOIN_RECORD_NAME_MAX];
+    const struct object *record;
+    struct object_key key;
+
+    join_record_name_server(options->server_id, name);
+    key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", name);
+    record = state_get(state_machine_state(options->machine), &key);
+    return record != NULL && version_skew_is_before(level_of(record).version, "0.11.0");
+}
 
 /* The file is removed before the first request, and written after the last record. If the disk is
  * full, the next start therefore reports a loss too many rather than too few. */
@@ -26,9 +43,10 @@ enum err api_host_check_last_stop(
         const bool has_served = data_dir_read(options->env, options->dir, DATA_FILE_API_ADDRESS,
                                     &address, NULL) != ERR_NOT_FOUND;
 
-        err = has_served ? front_record_crash(
-                               front, state_stat(state_machine_state(options->machine)).index)
-                         : ERR_OK;
+        err =
+            has_served && !ran_old_version(options)
+                ? front_record_crash(front, state_stat(state_machine_state(options->machine)).index)
+                : ERR_OK;
     }
     return err == ERR_OK ? err : error_set(error, err, "cannot remove %s: %s", path, err_text(err));
 }
