@@ -57,7 +57,8 @@ static enum err encode_status(const struct status_call *status, struct buffer *o
     record.journal_size = store.journal_size;
     record.journal_used = store.journal_used;
     record.is_full = record.replica.is_disk_full;
-    record.has_reserve = replica_has_reserve(options->replica);
+    record.has_reserve = store_lowest_priority(options->store) != WRITE_PRIORITIES;
+    record.admission = replica_admission(options->replica);
     if (options->hooks.on_backup_asked != NULL) {
         record.backup = options->hooks.on_backup_asked(options->data);
     }

@@ -18,6 +18,7 @@ enum {
     SNAPSHOT_RETRY_FIRST_MS = 1000,
     SNAPSHOT_RETRY_MAX_MS = 30000,
     SNAPSHOT_RETRY_FULL_MAX_MS = 600000, /* While the follower reports a full disk. */
+    TYPICAL_SIZE = 4096,                 /* Of an entry. */
 };
 
 /* Whether a new leader may be waiting for these entries. It serves no reads until its barrier entry
@@ -76,14 +77,6 @@ void replica_space_refuse_snapshot(struct replica *replica, uint64_t index)
 bool replica_space_lacks_snapshot(const struct replica *replica)
 {
     return replica->applied < replica->refused_snapshot;
-}
-
-bool replica_has_reserve(const struct replica *replica)
-{
-    return store_lowest_priority(replica->store) != WRITE_PRIORITIES &&
-           !replica_space_lacks_snapshot(replica) &&
-           !(replica->is_dropping && replica->role != REPLICA_LEADER &&
-               store_is_full(replica->store));
 }
 
 void replica_space_note_refusal(struct remote *remote)
@@ -182,25 +175,35 @@ static enum write_priority priority_of(
                                              proposal->body.size - ENTRY_SALT_SIZE));
 }
 
+static enum err admit(const struct replica *replica, enum write_priority priority, size_t size)
+{
+    if (replica->is_full || !has_majority(replica, priority)) {
+        return ERR_NO_SPACE;
+    }
+    if (size <= store_room(replica->store, priority)) {
+        return ERR_OK;
+    }
+    return priority == WRITE_ORDINARY && !store_is_full(replica->store) ? ERR_TOO_MANY
+                                                                        : ERR_NO_SPACE;
+}
+
 /* While there is space, the command is not read. */
 enum err replica_space_admit(
     const struct replica *replica, const struct proposal *proposal, size_t size)
 {
-    enum write_priority priority;
+    const enum err err = admit(replica, WRITE_ORDINARY, size);
 
-    if (replica->is_full) {
-        return ERR_NO_SPACE;
+    return err == ERR_NO_SPACE ? admit(replica, priority_of(replica, proposal), size) : err;
+}
+
+enum replica_admission replica_admission(const struct replica *replica)
+{
+    if (!replica->is_started || replica->role != REPLICA_LEADER) {
+        return REPLICA_ADMITS_UNKNOWN;
     }
-    if (has_majority(replica, WRITE_ORDINARY)) {
-        if (size <= store_room(replica->store, WRITE_ORDINARY)) {
-            return ERR_OK;
-        }
-        if (!store_is_full(replica->store)) {
-            return ERR_TOO_MANY;
-        }
+    if (admit(replica, WRITE_ORDINARY, TYPICAL_SIZE) != ERR_NO_SPACE) {
+        return REPLICA_ADMITS_ALL;
     }
-    priority = priority_of(replica, proposal);
-    return has_majority(replica, priority) && size <= store_room(replica->store, priority)
-               ? ERR_OK
-               : ERR_NO_SPACE;
+    return admit(replica, WRITE_CLEANUP, TYPICAL_SIZE) == ERR_OK ? REPLICA_ADMITS_CLEANUP
+                                                                 : REPLICA_ADMITS_NOTHING;
 }

@@ -6,7 +6,8 @@
 #include "base/pack.h"
 
 enum {
-    FIELDS = 49,
+    FIELDS = 50,
+    FIELDS_WITH_CLOCKS = 49,
     FIELDS_MIN = 47, /* What the previous release sends. */
     FIELDS_MAX = 256,
     REPAIR_FIELDS = 5,
@@ -152,6 +153,7 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     pack_write_uint(&writer, record->backup.gaps.to_ms);
     pack_write_bool(&writer, record->history.has_unreadable_states);
     write_clocks(&writer, status);
+    pack_write_uint(&writer, record->admission);
     return pack_writer_result(&writer);
 }
 
@@ -336,8 +338,11 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
     record.has_reserve = pack_read_bool(&reader);
     read_gaps(&reader, &record.backup.gaps);
     record.history.has_unreadable_states = count > FIELDS_MIN && pack_read_bool(&reader);
-    if (count >= FIELDS) {
+    if (count >= FIELDS_WITH_CLOCKS) {
         read_clocks(&reader, status);
+    }
+    if (count >= FIELDS) {
+        record.admission = (enum replica_admission)pack_read_uint(&reader, REPLICA_ADMITS_NOTHING);
     }
     for (uint32_t i = FIELDS; i < count; i++) {
         pack_read_skip(&reader);

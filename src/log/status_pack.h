@@ -10,6 +10,7 @@
 #define LOG_STATUS_PACK_H
 
 #include "log/replica.h"
+#include "log/reserve/replica_reserve.h"
 
 /* Whoever keeps this server's checkpoints outside of the cluster. */
 enum status_witness_state {
@@ -83,7 +84,8 @@ struct status_record {
     uint64_t journal_size;
     uint64_t journal_used;
     bool is_full;     /* The disk is full. */
-    bool has_reserve; /* There is room for deletions, even then. */
+    bool has_reserve; /* Its reserve is not used up. */
+    enum replica_admission admission;
     struct status_witness witness;
     struct status_backup backup;
     struct status_audit audit;

@@ -142,7 +142,7 @@ def check_spent_reserve_and_one_down():
         for _ in range(40):
             client.request("PATCH", CONFIG_MAPS + "busy", {"data": {"a": os.urandom(50000).hex()}})
         return (group.status(1)["commitIndex"] > group.status(2)["lastIndex"] + 30
-                and "has no reserve" in group.run(1, "member", "list").stderr)
+                and group.ask(2, "GET", CONFIG_MAPS + "busy")[0] == 307)
 
     with cluster(3) as group:
         expect(group.create(1, "busy")[0] == 201, "a ConfigMap is created")
@@ -156,6 +156,7 @@ def check_spent_reserve_and_one_down():
         group.kill(3)
         wait_for("status promises no deletions",
                  lambda: "cannot store even deletions" in group.run(1, "status").stdout)
+        expect(group.ask(1, "DELETE", CONFIG_MAPS + "busy")[0] == 507, "a deletion is refused")
         free(group, 2)
         write_until(group, 1, "writes resume", lambda code: code == 201)
 

@@ -143,73 +143,81 @@ static uint32_t check_each(const struct member_survey *survey, member_check_fn c
     return count;
 }
 
-/* Of the voters that run. */
-struct tally {
-    uint32_t majority, running, unknown, with_room, with_reserve;
-    bool has_leader, is_over_quota;
-};
-
-static struct tally count_voters(const struct member_survey *survey)
+/* The status of the leader in the newest term, or NULL if it does not answer. */
+static const struct status_record *find_leader(const struct member_survey *survey)
 {
-    const struct replica_status *status = &survey->asked->replica;
-    struct tally tally = {.has_leader = status->leader_id != 0};
-    uint32_t voters = 0;
+    const struct status_record *leader = NULL;
 
-    for (uint32_t i = 0; i < status->members_count; i++) {
+    for (uint32_t i = 0; i < survey->asked->replica.members_count; i++) {
         const struct status_record *record = &survey->records[i];
 
-        voters += status->members[i].is_voter;
-        if (!status->members[i].is_voter || !status->members[i].is_connected) {
-            continue;
+        if (survey->has_answered[i] && record->replica.role == REPLICA_LEADER &&
+            (leader == NULL || record->replica.term > leader->replica.term)) {
+            leader = record;
         }
-        tally.running++;
-        if (!survey->has_answered[i]) {
-            tally.unknown++;
-            continue;
-        }
-        tally.has_leader |= record->replica.leader_id != 0;
-        tally.is_over_quota |= record->replica.id == status->leader_id &&
-                               machine_is_over_quota(&record->replica.state);
-        tally.with_room += !record->is_full;
-        tally.with_reserve += !record->is_full || record->has_reserve;
     }
-    tally.majority = voters / 2 + 1;
-    return tally;
+    return leader;
+}
+
+static bool reaches_majority(const struct replica_status *status)
+{
+    uint32_t voters = 0, reached = 0;
+
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        voters += status->members[i].is_voter;
+        reached += status->members[i].is_voter && status->members[i].is_connected;
+    }
+    return reached > voters / 2;
+}
+
+/* A leader of 0.11.0 does not tell, but refuses nothing for lack of space while no disk is full. */
+static enum replica_admission ask_leader(
+    const struct member_survey *survey, const struct status_record *leader)
+{
+    if (leader == NULL || leader->admission != REPLICA_ADMITS_UNKNOWN) {
+        return leader != NULL ? leader->admission : REPLICA_ADMITS_UNKNOWN;
+    }
+    for (uint32_t i = 0; i < survey->asked->replica.members_count; i++) {
+        if (survey->has_answered[i] ? survey->records[i].is_full
+                                    : survey->asked->replica.members[i].is_connected) {
+            return REPLICA_ADMITS_UNKNOWN;
+        }
+    }
+    return REPLICA_ADMITS_ALL;
 }
 
 static struct doctor_finding judge_writes(const struct member_survey *survey)
 {
-    const struct tally tally = count_voters(survey);
+    static const struct doctor_finding findings[] = {
+        [REPLICA_ADMITS_UNKNOWN] = {.name = CLUSTER_CHECK_UNKNOWN,
+            .state = DOCTOR_WARNING,
+            .text = "it is not known whether a majority has room for writes",
+            .next = "reckon member list"},
+        [REPLICA_ADMITS_ALL] = {.name = "store", .text = "writes are accepted"},
+        [REPLICA_ADMITS_CLEANUP] = {.name = "store",
+            .state = DOCTOR_ERROR,
+            .text = "no majority has room: until space is freed, the cluster refuses new objects, "
+                    "and keeps its reserve for deletions and scaling down"},
+        [REPLICA_ADMITS_NOTHING] = {.name = "store",
+            .state = DOCTOR_ERROR,
+            .text = "no majority has a reserve: the cluster cannot store even deletions until you "
+                    "free space by hand"}};
+    const struct status_record *leader = find_leader(survey);
+    const enum replica_admission admission = ask_leader(survey, leader);
 
-    if (!tally.has_leader || tally.running < tally.majority) {
+    if ((leader == NULL && survey->asked->replica.leader_id == 0) ||
+        !reaches_majority(&survey->asked->replica)) {
         return (struct doctor_finding){.name = "store",
             .state = DOCTOR_ERROR,
             .text = "this server cannot write: it has no leader, or reaches no majority",
             .next = "reckon member list"};
     }
-    if (tally.with_room >= tally.majority) {
-        return tally.is_over_quota
-                   ? (struct doctor_finding){.name = "store",
-                         .state = DOCTOR_ERROR,
-                         .text = "the cluster refuses new objects, because of the leader's "
-                                 "--max-state-size"}
-                   : (struct doctor_finding){.name = "store", .text = "writes are accepted"};
-    }
-    if (tally.with_room + tally.unknown >= tally.majority) {
-        return (struct doctor_finding){.name = CLUSTER_CHECK_UNKNOWN,
-            .state = DOCTOR_WARNING,
-            .text = "it is not known whether a majority has room for writes",
-            .next = "reckon member list"};
-    }
-    if (tally.with_reserve + tally.unknown >= tally.majority) {
+    if (admission == REPLICA_ADMITS_ALL && machine_is_over_quota(&leader->replica.state)) {
         return (struct doctor_finding){.name = "store",
             .state = DOCTOR_ERROR,
-            .text = "no majority has room: until space is freed, the cluster refuses new objects, "
-                    "and keeps its reserve for deletions and scaling down"};
+            .text = "the cluster refuses new objects, because of the leader's --max-state-size"};
     }
-    return (struct doctor_finding){.name = "store",
-        .state = DOCTOR_ERROR,
-        .text = "no majority has a reserve: the cluster cannot store even deletions"};
+    return findings[admission];
 }
 
 void cluster_check_servers(

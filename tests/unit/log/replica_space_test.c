@@ -294,7 +294,8 @@ TEST_WITH(a_snapshot_that_did_not_fit_is_rarely_sent_again, NULL, teardown)
     rig_run_ms(&rig, 120000);
     assert_in_range(snapshots_refused, 2, 9);
     assert_true(rig_status(behind).is_disk_full);
-    assert_false(replica_has_reserve(behind->replica));
+    assert_int_equal(replica_admission(leader->replica), REPLICA_ADMITS_ALL);
+    assert_int_equal(replica_admission(third->replica), REPLICA_ADMITS_UNKNOWN);
     assert_int_equal(read_at(behind, 200), ERR_NO_SPACE);
 
     /* No byte is sent while the disk is too small for it. */
@@ -310,6 +311,7 @@ TEST_WITH(a_snapshot_that_did_not_fit_is_rarely_sent_again, NULL, teardown)
     rig_run_ms(&rig, 100);
     assert_int_equal(write_some(leader, 1, &failure), 0);
     assert_int_equal(failure, ERR_NO_SPACE);
+    assert_int_equal(replica_admission(leader->replica), REPLICA_ADMITS_NOTHING);
 
     has_snapshot_room = true;
     rig_run_ms(&rig, 45000);

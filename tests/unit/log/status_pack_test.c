@@ -49,6 +49,7 @@ static void fill(struct status_record *record)
     record->journal_used = 16;
     record->is_full = true;
     record->has_reserve = true;
+    record->admission = REPLICA_ADMITS_CLEANUP;
     record->history.oldest_revision = 20;
     record->history.oldest_ms = 21;
     record->history.retention_ms = 22;

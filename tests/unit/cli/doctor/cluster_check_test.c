@@ -32,6 +32,8 @@ static void begin(const char *servers)
             .is_full = strchr("fe", servers[i]) != NULL,
             .has_reserve = servers[i] != 'e'};
     }
+    survey.records[0].replica.role = REPLICA_LEADER;
+    survey.records[0].admission = REPLICA_ADMITS_ALL;
 }
 
 static bool says(const char *text)
@@ -42,20 +44,29 @@ static bool says(const char *text)
     return strstr(report, text) != NULL;
 }
 
-TEST(writes_need_a_majority_that_runs_and_has_room)
+TEST(the_leader_says_which_writes_are_accepted)
 {
-    static const char *const cases[][2] = {{"hhh", "ok writes are accepted"},
-        {"hhe", "ok writes are accepted"}, {"hhd", "ok writes are accepted"},
-        {"hfd", "error no majority has room"}, {"fff", "error no majority has room"},
-        {"hed", "error no majority has a reserve"}, {"hdd", "error this server cannot write"},
-        {"hfs", "warning it is not known"}, {"hhfdd", "error no majority has room"}};
+    static const struct {
+        const char *servers;
+        enum replica_admission admission;
+        const char *text;
+    } cases[] = {{"hhe", REPLICA_ADMITS_ALL, "ok writes are accepted"},
+        {"hfd", REPLICA_ADMITS_CLEANUP, "error no majority has room"},
+        {"hfd", REPLICA_ADMITS_NOTHING, "error no majority has a reserve"},
+        {"hdd", REPLICA_ADMITS_ALL, "error this server cannot write"},
+        {"shh", REPLICA_ADMITS_ALL, "warning it is not known"},
+        {"hhd", REPLICA_ADMITS_UNKNOWN, "ok writes are accepted"},
+        {"hfd", REPLICA_ADMITS_UNKNOWN, "warning it is not known"},
+        {"hsd", REPLICA_ADMITS_UNKNOWN, "warning it is not known"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        begin(cases[i][0]);
-        assert_true(says(cases[i][1]));
+        begin(cases[i].servers);
+        survey.records[0].admission = cases[i].admission;
+        assert_true(says(cases[i].text));
     }
     begin("hhh");
     asked.replica.leader_id = 0;
+    survey.records[0].replica.role = REPLICA_CANDIDATE;
     assert_true(says("error this server cannot write"));
 }
 
@@ -81,7 +92,8 @@ TEST(only_the_leaders_quota_refuses_writes)
     begin("hhh");
     survey.records[1].replica.state = (struct machine_usage){.size = 2, .quota = 1};
     assert_true(says("ok writes are accepted"));
-    asked.replica.leader_id = 2;
+    survey.records[1].replica.role = REPLICA_LEADER;
+    survey.records[1].replica.term = 2;
     assert_true(says("error the cluster refuses new objects"));
     assert_false(says("writes are accepted"));
 }
