@@ -15,7 +15,7 @@
 
 #include "base/auto.h"
 #include "base/text.h"
-#include "cli/console.h"
+#include "cli/console_query.h"
 #include "cli/encryption/seal_query.h"
 #include "cli/history/fork/fork_world.h"
 #include "cli/progress.h"
@@ -212,8 +212,12 @@ static enum exit_code back_up_running(const struct arguments *arguments)
     uint64_t size = 0;
     struct seal_query keys = {0};
     const struct seal_query_key *key = NULL;
+    struct arguments local;
     enum err err = console_open(&console, arguments, &error);
 
+    if (err == ERR_OK) {
+        err = console_query_allow_local(&console, &local, &error);
+    }
     if (err == ERR_OK) {
         err = seal_query_keys(&console, NULL, &keys, &error);
     }

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/console_query.h"
 
-#include "base/auto.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
 
-enum { QUERY_MAX = 4096 };
+#include "base/auto.h"
+#include "base/try.h"
+
+enum { QUERY_MAX = 4096, REACH_MS = 5000 };
 
 enum err console_query_ask(struct console *console, const struct state_query *query,
     console_reply_fn on_answer, void *data, struct error *error)
@@ -89,6 +94,36 @@ enum err console_query_read_local(struct console *console, const struct state_qu
     err = console_query_read(console, query, on_record, data, error);
     console->arguments = given;
     return err;
+}
+
+enum err console_query_allow_local(
+    struct console *console, struct arguments *storage, struct error *error)
+{
+    struct status_record record;
+    struct error failure = {0};
+    const uint64_t timeout_ms = console->timeout_ms;
+
+    if (console_query_status(console, &record, &failure) == ERR_OK) {
+        return ERR_OK;
+    }
+    if (console->is_interrupted) {
+        return error_set(error, ERR_CANCELED, "interrupted");
+    }
+    console->timeout_ms = MIN(timeout_ms, REACH_MS); /* All servers may be down. */
+    TRY(console_status(console, &record, error));
+    console->timeout_ms = timeout_ms;
+    if (record.replica.leader_id != 0) {
+        *error = failure;
+        return failure.code;
+    }
+    *storage = *console->arguments;
+    storage->local = true;
+    console->arguments = storage;
+    (void)fprintf(stderr,
+        "Warning: no leader is known. This is the state of server %" PRIu64 " at entry %" PRIu64
+        ", and other servers may have newer entries.\n",
+        record.replica.id, record.replica.applied_index);
+    return ERR_OK;
 }
 
 static enum err on_found(void *data, struct bytes payload, struct error *error)

@@ -33,6 +33,11 @@ MUST_USE enum err console_query_read(struct console *console, const struct state
 MUST_USE enum err console_query_read_local(struct console *console, const struct state_query *query,
     console_record_fn on_record, void *data, struct error *error);
 
+/* For commands that must work without a quorum. If no leader is known after the timeout, warn, and
+ * make the console's queries local from now on. `storage` must outlive its use. */
+MUST_USE enum err console_query_allow_local(
+    struct console *console, struct arguments *storage, struct error *error);
+
 /* Look an object up, to write it: a put must name the uid that the object has. */
 MUST_USE enum err console_query_find(struct console *console, const struct object_key *key,
     struct console_object *out_object, struct error *error);

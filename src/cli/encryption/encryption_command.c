@@ -211,6 +211,7 @@ enum exit_code run_seal_key(const struct arguments *arguments)
     AUTO(console_close) struct console console = {0};
     AUTO(seal_keys_deinit) struct seal_keys keys = {0};
     struct seal_query query;
+    struct arguments local;
     struct error error = {0};
 
     if (arguments->data == NULL) {
@@ -219,6 +220,7 @@ enum exit_code run_seal_key(const struct arguments *arguments)
     }
     if (console_open(&console, arguments, &error) != ERR_OK ||
         seal_file_load(console.env, arguments->data, &keys, &error) != ERR_OK ||
+        console_query_allow_local(&console, &local, &error) != ERR_OK ||
         seal_query_keys(&console, &keys, &query, &error) != ERR_OK) {
         return console_fail(&console, "encryption key", &error);
     }
