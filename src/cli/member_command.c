@@ -9,6 +9,7 @@
 #include "api/identity/revocation.h"
 #include "base/auto.h"
 #include "base/timestamp.h"
+#include "base/try.h"
 #include "cli/audit/audit_status.h"
 #include "cli/console_query.h"
 #include "cli/doctor/cluster_check.h"
@@ -21,6 +22,7 @@
 #include "server/join_record.h"
 
 enum { BODY_MAX = 64 << 10, WARNED_MS = 7 * 24 * 3600 * 1000 };
+enum { DRAIN_MS = 60000, DRAIN_POLL_MS = 100 };
 
 /* -- Status ------------------------------------------------------------------------------------ */
 
@@ -314,14 +316,18 @@ static enum err parse_id(const char *text, uint64_t *out_id, struct error *error
 
 static enum err on_done(void *data, struct bytes payload, struct error *error)
 {
-    (void)data;
-    (void)payload;
+    enum drain_state *state = data;
+
     (void)error;
+    if (state != NULL) {
+        *state = payload.size == 1 ? payload.base[0] : DRAIN_INCOMPLETE;
+    }
     return ERR_OK;
 }
 
-static enum err ask_change(
-    struct console *console, enum verb verb, uint64_t id, struct error *error)
+/* `out_state` is for DRAIN, and NULL otherwise. */
+static enum err ask_change(struct console *console, enum verb verb, uint64_t id,
+    enum drain_state *out_state, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer arguments = {0};
     struct pack_writer writer;
@@ -333,21 +339,25 @@ static enum err ask_change(
     pack_write_uint(&writer, id);
     err = pack_writer_result(&writer);
     return err == ERR_OK
-               ? console_ask(console, verb, buffer_bytes(&arguments), on_done, NULL, error)
+               ? console_ask(console, verb, buffer_bytes(&arguments), on_done, out_state, error)
                : err;
 }
 
 /* Mark the server's number as removed for good, so that the server cannot come back by itself, and
- * take back what it has: the API and the nodes are closed to it from now on. */
+ * take back what it has: the API and the nodes are closed to it from now on. An API record without
+ * an address tells audit reports that the server `is_drained`. */
 static enum err mark_removed(
-    struct console *console, uint64_t id, const char *address, struct error *error)
+    struct console *console, uint64_t id, const char *address, bool is_drained, struct error *error)
 {
+    AUTO(buffer_deinit) struct buffer api = {.size_max = BODY_MAX};
     AUTO(buffer_deinit) struct buffer server = {0};
     AUTO(buffer_deinit) struct buffer revocation = {0};
     char name[JOIN_RECORD_NAME_MAX];
     char credential[CREDENTIAL_ID_MAX + 1];
-    struct operation operations[] = {{.kind = OPERATION_PUT}, {.kind = OPERATION_PUT}};
-    struct console_object known[2];
+    struct operation operations[] = {
+        {.kind = OPERATION_PUT}, {.kind = OPERATION_PUT}, {.kind = OPERATION_PUT}};
+    const uint32_t count = is_drained ? 3 : 2;
+    struct console_object known[3];
     struct console_outcome outcome;
     enum err err = ERR_OK;
 
@@ -355,7 +365,8 @@ static enum err mark_removed(
     credential_name_server(id, credential);
     operations[0].key = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", name);
     operations[1].key = revocation_key(bytes_of_string(credential));
-    for (size_t i = 0; i < 2 && err == ERR_OK; i++) {
+    operations[2].key = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_API_SERVERS, "", name);
+    for (size_t i = 0; i < count && err == ERR_OK; i++) {
         err = console_query_find(console, &operations[i].key, &known[i], error);
         operations[i].uid = known[i].uid;
     }
@@ -369,9 +380,13 @@ static enum err mark_removed(
     if (err == ERR_OK) {
         err = revocation_encode(env_wall_ms(console->env), "the server was removed", &revocation);
     }
+    if (err == ERR_OK) {
+        err = join_record_encode_server(&(struct join_server){.is_removed = true}, &api);
+    }
     operations[0].payload = buffer_bytes(&server);
     operations[1].payload = buffer_bytes(&revocation);
-    return err == ERR_OK ? console_write(console, operations, 2, &outcome, error)
+    operations[2].payload = buffer_bytes(&api);
+    return err == ERR_OK ? console_write(console, operations, count, &outcome, error)
                          : error_set(error, err, "%s", err_text(err));
 }
 
@@ -467,16 +482,79 @@ static enum err confirm_removal(
     return ERR_OK;
 }
 
+/* The server that the console is connected to may have an address that only the others reach. */
+static enum err drain(struct console *console, const struct replica_member *member,
+    enum drain_state *state, struct error *error)
+{
+    AUTO(console_close) struct console other = {0};
+    struct arguments arguments = *console->arguments;
+    const struct link_hello *connected = client_server(console->client);
+    struct console *asked = console;
+    enum err err = ERR_OK;
+
+    if (connected == NULL || connected->server_id != member->id) {
+        arguments.server = member->address;
+        asked = &other;
+        err = console_open(&other, &arguments, error);
+    }
+    for (unsigned polls = 0; err == ERR_OK && *state == DRAIN_RUNNING; polls++) {
+        (void)!env_posix_pause(asked->env, DRAIN_POLL_MS);
+        if (asked->is_interrupted) {
+            return error_set(error, ERR_CANCELED, "interrupted");
+        }
+        err = polls < DRAIN_MS / DRAIN_POLL_MS
+                  ? ask_change(asked, VERB_DRAIN, member->id, state, error)
+                  : error_set(error, ERR_TIMEOUT, "its API did not stop in time");
+    }
+    return err;
+}
+
+/* A server that is down or sick may not stop gracefully, and must be removable all the same. */
+static bool must_drain(const struct replica_member *member)
+{
+    return member != NULL && member->is_voter && member->is_connected &&
+           member->health == MEMBER_HEALTHY;
+}
+
+/* Have the member finish its requests and log their audit records. Updates `record`. */
+static enum err stop_member(struct console *console, struct status_record *record, uint64_t id,
+    bool *out_is_drained, struct error *error)
+{
+    const struct replica_member *member = find_member(&record->replica, id);
+    enum drain_state state = DRAIN_RUNNING;
+    struct error failure = {0};
+    enum err err;
+
+    if (!member->is_connected) {
+        return ERR_OK;
+    }
+    err = drain(console, member, &state, &failure);
+    if (err == ERR_CANCELED) {
+        return error_set(error, err, "interrupted; the server was not removed");
+    }
+    TRY(console_query_status(console, record, error));
+    member = find_member(&record->replica, id);
+    if (err != ERR_OK && err != ERR_UNSUPPORTED && must_drain(member) &&
+        !console->arguments->allow_data_loss) {
+        return error_set(error, ERR_FORBIDDEN,
+            "cannot stop server %" PRIu64
+            " gracefully: %s; stop it on its machine first, or accept "
+            "the loss of its latest audit records with --allow-data-loss",
+            id, failure.text);
+    }
+    *out_is_drained = state == DRAIN_COMPLETE;
+    return check_majority(&record->replica, id, error);
+}
+
 static enum err remove_member(struct console *console, uint64_t id, struct error *error)
 {
     struct status_record record;
     const struct replica_status *status = &record.replica;
     const struct replica_member *member;
-    enum err err = console_status(console, &record, error);
+    char address[ENV_ADDRESS_MAX];
+    bool is_drained = false;
 
-    if (err != ERR_OK) {
-        return err;
-    }
+    TRY(console_status(console, &record, error));
     member = find_member(status, id);
     if (member == NULL) {
         return error_set(error, ERR_NOT_FOUND, "there is no member %" PRIu64, id);
@@ -484,22 +562,25 @@ static enum err remove_member(struct console *console, uint64_t id, struct error
     if (status->members_count == 1) {
         return error_set(error, ERR_FORBIDDEN, "the last member cannot be removed");
     }
-    err = check_majority(status, id, error);
-    if (err == ERR_OK) {
-        err = check_room(console, &record, id, error);
+    (void)snprintf(address, sizeof address, "%s", member->address);
+    TRY(check_majority(status, id, error));
+    TRY(check_room(console, &record, id, error));
+    if (!console->arguments->allow_data_loss) {
+        TRY(member_survey_await_copy(console, &record, id, error));
     }
-    if (err == ERR_OK && !console->arguments->allow_data_loss) {
-        err = member_survey_await_copy(console, &record, id, error);
+    TRY(stop_member(console, &record, id, &is_drained, error));
+    TRY(mark_removed(console, id, address, is_drained, error));
+    if (status->leader_id == id) {
+        TRY(ask_change(console, VERB_TRANSFER, 0, NULL, error));
     }
-    if (err == ERR_OK) {
-        err = mark_removed(console, id, member->address, error);
+    TRY(confirm_removal(console, id, ask_change(console, VERB_REMOVE, id, NULL, error), error));
+    if (!is_drained) {
+        (void)fprintf(stderr,
+            "Warning: server %" PRIu64 " did not confirm a graceful stop, so the audit log may "
+            "lack its last requests.\n",
+            id);
     }
-    if (err == ERR_OK && status->leader_id == id) {
-        err = ask_change(console, VERB_TRANSFER, 0, error);
-    }
-    return err == ERR_OK
-               ? confirm_removal(console, id, ask_change(console, VERB_REMOVE, id, error), error)
-               : err;
+    return ERR_OK;
 }
 
 enum exit_code run_member_remove(const struct arguments *arguments)
@@ -527,7 +608,7 @@ enum exit_code run_member_remove(const struct arguments *arguments)
 /* `id` 0: to whom the leader chooses. */
 static enum err transfer(struct console *console, uint64_t id, struct error *error)
 {
-    enum err err = ask_change(console, VERB_TRANSFER, id, error);
+    enum err err = ask_change(console, VERB_TRANSFER, id, NULL, error);
 
     if (err != ERR_NOT_FOUND) {
         return err;

@@ -341,6 +341,8 @@ static const struct call_ops *find_ops(enum verb verb)
         return &desk_remove_ops;
     case VERB_TRANSFER:
         return &desk_transfer_ops;
+    case VERB_DRAIN:
+        return &desk_drain_ops;
     case VERB_PROVE:
         return &desk_prove_ops;
     case VERB_JOIN:

@@ -48,6 +48,8 @@ struct desk_hooks {
      * the others. NULL: nothing is audited. */
     void (*on_requested)(void *data, const struct actor *actor, const struct request *request,
         struct desk_call *call);
+    /* DRAIN: begin that, unless it has begun. NULL: it is not supported. */
+    enum drain_state (*on_drain_asked)(void *data);
     /* The state of the continuous backup; NULL: there is none. */
     struct status_backup (*on_backup_asked)(void *data);
     /* The state of its audit sinks; NULL: there are none. */

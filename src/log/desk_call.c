@@ -393,6 +393,30 @@ static void begin_transfer(struct desk_call *call, struct pack_reader *arguments
     begin_change(call, arguments, REPLICA_TRANSFER);
 }
 
+/* The ID keeps another server that has taken over the address from stopping. */
+static void begin_drain(struct desk_call *call, struct pack_reader *arguments)
+{
+    const struct desk_options *options = &call->desk->options;
+    struct replica_status status;
+    uint64_t id;
+
+    replica_status(options->replica, &status);
+    pack_read_array_of(arguments, 1);
+    id = pack_read_uint(arguments, UINT64_MAX);
+    if (pack_reader_end(arguments) != ERR_OK) {
+        desk_end_err(call, ERR_MALFORMED);
+    } else if (options->hooks.on_drain_asked == NULL) {
+        desk_end_err(call, ERR_UNSUPPORTED);
+    } else if (id != status.id) {
+        desk_end(call, ERR_NOT_FOUND, "another server has answered", bytes_of(NULL, 0));
+    } else {
+        const uint8_t state = (uint8_t)options->hooks.on_drain_asked(options->data);
+
+        desk_end(call, ERR_OK, "", bytes_of(&state, 1));
+    }
+}
+
+const struct call_ops desk_drain_ops = {.size = sizeof(struct desk_call), .begin = begin_drain};
 const struct call_ops desk_remove_ops = {.size = sizeof(struct change_call), .begin = begin_remove};
 const struct call_ops desk_transfer_ops = {
     .size = sizeof(struct change_call), .begin = begin_transfer};

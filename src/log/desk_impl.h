@@ -70,6 +70,7 @@ extern const struct call_ops desk_query_ops;
 extern const struct call_ops desk_prove_ops;
 extern const struct call_ops desk_remove_ops;
 extern const struct call_ops desk_transfer_ops;
+extern const struct call_ops desk_drain_ops;
 extern const struct call_ops desk_entries_ops;
 extern const struct call_ops desk_backup_ops;
 extern const struct call_ops desk_shelf_ops;

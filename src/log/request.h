@@ -26,6 +26,13 @@ enum verb {
 #undef VERB
 };
 
+/* The reply to DRAIN. */
+enum drain_state {
+    DRAIN_RUNNING,
+    DRAIN_COMPLETE,  /* The API has stopped, and the log has all its audit records. */
+    DRAIN_INCOMPLETE /* It has stopped, and the log may lack some. */
+};
+
 struct request {
     uint64_t number; /* Chosen by the client; the replies repeat it. */
     enum verb verb;

@@ -183,6 +183,7 @@ static enum err list_api_addresses(const struct doorkeeper *doorkeeper, struct b
     while ((object = view_list_next(&list)) != NULL) {
         struct join_server server;
         if (join_record_decode_server(object_body(object), &server) == ERR_OK &&
+            server.address.size > 0 &&
             (buffer_append(out, server.address.base, server.address.size) != ERR_OK ||
                 buffer_append(out, "\n", 1) != ERR_OK)) {
             return ERR_TOO_BIG;

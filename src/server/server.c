@@ -382,6 +382,7 @@ static enum err make_service(struct server *server, struct error *error)
         .hooks = {.on_admission = on_admission,
             .on_backup_asked = on_backup_asked,
             .on_erasure_asked = on_erasure_asked,
+            .on_drain_asked = server_drain,
             .on_proof = on_proof,
             .on_requested = on_requested,
             .on_audit_asked = on_audit_asked,
@@ -722,6 +723,7 @@ void server_destroy(struct server **pointer)
     server_events_destroy(&server->events);
     reactor_host_destroy(&server->reactors);
     api_host_destroy(&server->api);
+    api_host_destroy(&server->stopped_api);
     store_start_deinit(&server->start);
     history_hosts_close(&server->record);
     if (server->store != NULL) {

@@ -85,6 +85,7 @@ struct server {
     struct entering *entering;
     struct metrics_http *http;
     struct api_host *api;
+    struct api_host *stopped_api; /* What `api` was, once it has been told to stop. */
     struct api_registrar *registrar;
     struct level_keeper *levels;
     struct config_keeper *config;
@@ -93,7 +94,9 @@ struct server {
     struct env_timer *timer; /* Drives the shutdown. */
     struct replica_change transfer;
     bool is_announced, is_stopping, is_transferring, is_draining, is_recording;
-    struct error error; /* Why the server is stopping. */
+    bool is_api_stopping;
+    bool awaits_removal; /* Only the API stops, because the removal may need this server's vote. */
+    struct error error;  /* Why the server is stopping. */
 };
 
 /* Stop because of `error`, unless the server is already stopping. */
@@ -101,6 +104,10 @@ void server_fail(struct server *server, const struct error *error);
 
 /* The callback of `timer`, whose data is the server. */
 void server_end(void *data);
+
+/* For `member remove`, with the server as `data`: stop as server_stop() does, but remain a member.
+ * If no removal follows the last call, the server fails, so that it is restarted. */
+enum drain_state server_drain(void *data);
 
 /* Restore the state, and start serving when that is done. The server's identity must be known. */
 MUST_USE enum err server_restore(struct server *server, struct error *error);

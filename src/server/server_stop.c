@@ -2,18 +2,29 @@
 /* Stops a server: on request, after a handover and a drain; after a failure, at once. */
 #include "server/server_impl.h"
 
+#include "base/auto.h"
 #include "base/check.h"
 #include "base/trace.h"
+#include "server/data_dir.h"
 
 enum {
     TRANSFER_MS = 2000,
     LINGER_MS = 100, /* For last answers to leave. */
+    REMOVAL_MS = 60000,
 };
 
 void server_end(void *data)
 {
     struct server *server = data;
+    struct error error = {0};
 
+    if (server->phase == SERVING) {
+        error_set(&error, ERR_TIMEOUT,
+            "reckon member remove has stopped this server's API, but has not removed the server; "
+            "start it again");
+        server_fail(server, &error);
+        return;
+    }
     CHECK(server->phase == LEAVING);
     server->phase = STOPPED;
     server->options.on_stopped(server->options.data, &server->error);
@@ -23,7 +34,21 @@ static void on_api_stopped(void *data)
 {
     struct server *server = data;
 
-    env_timer_start(server->timer, LINGER_MS, 0);
+    server->is_api_stopping = false;
+    if (server->phase == LEAVING) {
+        env_timer_start(server->timer, LINGER_MS, 0);
+    }
+}
+
+static void stop_api(struct server *server)
+{
+    api_registrar_close(server->registrar);
+    if (server->api != NULL) {
+        server->stopped_api = server->api;
+        server->api = NULL;
+        server->is_api_stopping = true;
+        api_host_stop(server->stopped_api, on_api_stopped, server);
+    }
 }
 
 /* Stop all work. on_stopped follows when the last responses have been sent. */
@@ -42,7 +67,6 @@ static void leave(struct server *server)
     }
     admin_log_close(server->audited.log);
     history_hosts_close(&server->record);
-    api_registrar_close(server->registrar);
     level_keeper_close(server->levels);
     config_keeper_close(server->config);
     quota_alert_close(server->quota);
@@ -50,11 +74,12 @@ static void leave(struct server *server)
     backup_fetcher_close(server->backup_fetcher);
     backup_rebuilder_close(server->backup_rebuilder);
     backup_shipper_close(server->backup);
-    if (server->api != NULL) {
-        api_host_stop(server->api, on_api_stopped, server);
-        return;
+    stop_api(server);
+    if (server->is_api_stopping) {
+        env_timer_stop(server->timer);
+    } else {
+        env_timer_start(server->timer, server->desk != NULL ? LINGER_MS : 0, 0);
     }
-    env_timer_start(server->timer, server->desk != NULL ? LINGER_MS : 0, 0);
 }
 
 void server_fail(struct server *server, const struct error *error)
@@ -66,10 +91,19 @@ void server_fail(struct server *server, const struct error *error)
     leave(server);
 }
 
+static bool is_ready(const struct server *server)
+{
+    return !server->is_transferring && !server->is_draining && !server->is_recording;
+}
+
 static void leave_if_ready(struct server *server)
 {
-    if (server->phase != LEAVING && server->phase != STOPPED && !server->is_transferring &&
-        !server->is_draining && !server->is_recording) {
+    if (server->phase == LEAVING || server->phase == STOPPED || !is_ready(server)) {
+        return;
+    }
+    if (server->awaits_removal) {
+        stop_api(server);
+    } else {
         leave(server);
     }
 }
@@ -121,7 +155,7 @@ static bool may_hand_over(const struct server *server)
     return status.role == REPLICA_LEADER && others > 0;
 }
 
-void server_stop(struct server *server)
+static void begin_stop(struct server *server)
 {
     const bool begins = server->phase == SERVING && !server->is_stopping;
 
@@ -141,4 +175,37 @@ void server_stop(struct server *server)
         server->is_transferring = replica_change(server->replica, &server->transfer) == ERR_OK;
     }
     leave_if_ready(server);
+}
+
+void server_stop(struct server *server)
+{
+    if (server->awaits_removal) {
+        server->awaits_removal = false;
+        leave_if_ready(server);
+    } else {
+        begin_stop(server);
+    }
+}
+
+enum drain_state server_drain(void *data)
+{
+    AUTO(buffer_deinit) struct buffer marker = {.size_max = DATA_FILE_SIZE_MAX};
+    struct server *server = data;
+
+    if (server->phase == SERVING && !server->is_stopping) {
+        trace(TRACE_INFO, "server", "stopping the API, because this server is being removed");
+        server->awaits_removal = true;
+        begin_stop(server);
+    }
+    if (server->phase != SERVING || !server->awaits_removal) {
+        return DRAIN_RUNNING;
+    }
+    env_timer_start(server->timer, REMOVAL_MS, 0);
+    if (!is_ready(server) || server->is_api_stopping) {
+        return DRAIN_RUNNING;
+    }
+    return server->stopped_api == NULL || data_dir_read(server->env, server->options.dir,
+                                              DATA_FILE_AUDITED, &marker, NULL) == ERR_OK
+               ? DRAIN_COMPLETE
+               : DRAIN_INCOMPLETE;
 }

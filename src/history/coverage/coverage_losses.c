@@ -97,12 +97,25 @@ static bool is_absent(const struct object *server)
            tree_is_true(&body, "removed");
 }
 
+/* `member remove` clears the address of a server that has logged all its requests. */
+static bool is_drained(const struct object *server)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = SCRATCH_MAX};
+    struct doc body;
+
+    return doc_msgpack_decode(object_body(server), &arena, &body, NULL) == ERR_OK &&
+           tree_at(&body, "address") != NULL && tree_text(&body, "address").size == 0;
+}
+
 /* `left_ms` is when it left the cluster, or 0 if it is absent but still a member. */
 static enum err add_server(struct search *search, const struct object *server, uint64_t left_ms)
 {
     struct past_point working = {.time_ms = left_ms};
     struct object_key key;
 
+    if (is_drained(server)) {
+        return ERR_OK;
+    }
     TRY(object_key_decode(object_key_encoded(server), &key));
     if (is_absent(server)) {
         const enum err err = past_locate(search->coverage->question.log,

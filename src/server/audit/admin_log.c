@@ -375,6 +375,10 @@ void admin_log_add_request(struct admin_log *log, const struct actor *actor,
     case VERB_RECORD:
         add_report(log, actor, &arguments, call);
         break;
+    case VERB_DRAIN:
+        admin_log_add(
+            log, actor, (struct admin_action){.verb = "drain", .resource = JOIN_RECORD_SERVERS});
+        break;
     case VERB_STATUS: /* These reveal no content, and monitoring repeats them. */
     case VERB_METRICS:
     case VERB_TRANSFER:

@@ -1,21 +1,26 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """What servers and commands say after a disk is wiped, addresses change or a clock is wrong, and
-that following the advice works.
+that following the advice works. A removal loses nothing, and a backup needs no quorum.
 
     members_test.py RECKON
 """
 
+import json
 import os
 import pathlib
 import re
 import shutil
+import socket
+import subprocess
 import sys
 
 from tests.aged.cluster import FAKETIME, FAKETIME_ASAN
 from tests.e2e import server_group
 from tests.e2e.server_group import expect
 from tests.support.polling import TIMEOUT_S, wait_for
+
+SECRETS = "/api/v1/namespaces/default/secrets"
 
 
 class MovingGroup(server_group.Group):
@@ -84,9 +89,69 @@ def check_new_addresses(group):
     expect(group.create(3, "kept")[0] == 409, "the ConfigMap is still there")
 
 
+def remove(group, number, asked):
+    """The server has counted reads that it has not logged, and has a request in flight."""
+    name, body = "read-%d" % number, b'{"metadata": {"generateName": "slow-"}}'
+    member = group.status(number)["id"]
+    with group.connect(number) as client:
+        client.ask("POST", SECRETS, {"metadata": {"name": name}, "stringData": {"a": "b"}})
+        for _ in range(50):
+            client.get(SECRETS + "/" + name)
+    with group.tls.wrap_socket(socket.create_connection((group.ip(number), 6443), TIMEOUT_S),
+                               server_hostname=group.ip(number)) as slow:
+        slow.sendall(b"POST %s HTTP/1.1\r\nHost: api\r\nContent-Type: application/json\r\n"
+                     b"Content-Length: %d\r\n\r\n" % (SECRETS.encode(), len(body)))
+        with subprocess.Popen([group.reckon, "member", "remove", str(member), "--data",
+                               group.data(asked)], stderr=subprocess.PIPE, text=True) as command:
+            wait_for("the server drains", lambda: "being removed" in group.log(number))
+            slow.sendall(body)
+            expect(slow.recv(12) == b"HTTP/1.1 201", "the request is finished")
+            warnings = command.stderr.read()
+    expect(command.returncode == 0 and "Warning" not in warnings, warnings)
+    expect(group.processes.pop(number).wait(TIMEOUT_S) == 2, "systemd does not restart the server")
+    report = json.loads(group.run(1, "audit", "reads", "secrets/" + name, "-n", "default",
+                                  "--json").stdout)
+    expect(sum(item.get("count", 1) for item in report["items"]) == 50, report)
+    expect("server %d " % member not in json.dumps(report["coverage"]), report["coverage"])
+
+
+def check_refused_removal(group):
+    """The other servers reach server 3, but a command with this group ID does not."""
+    subprocess.run(["nft", "table ip test { chain output { type filter hook output priority 0; "
+                    "meta skgid 4242 ip daddr %s reject; }; }" % group.ip(3)], check=True)
+    done = subprocess.run([group.reckon, "member", "remove", str(group.status(3)["id"]), "--data",
+                           group.data(1)], group=4242, capture_output=True, text=True, check=False)
+    expect(done.returncode == 1 and "gracefully" in done.stderr, done)
+    group.await_health()
+
+
 def check_removal(group):
-    group.run(1, "member", "remove", str(group.status(3)["id"]))
-    expect(group.processes.pop(3).wait(TIMEOUT_S) == 2, "systemd does not restart the server")
+    remove(group, 3, asked=1)
+
+
+def check_backup_without_quorum(group):
+    """The restore checks that the keys open the snapshot's Secrets."""
+    snapshot, keys = group.folder + "/lonely", pathlib.Path(group.folder, "keys")
+    group.kill(2)
+    wait_for("there is no leader", lambda: group.status(1)["leader"] == 0)
+    saved = group.run(1, "snapshot", "save", snapshot, "--timeout", "2")
+    expect("other servers may have newer entries" in saved.stderr, saved)
+    expect("its Secrets need the key" in saved.stdout, saved)
+    keys.touch(0o600)
+    keys.write_text(group.run(1, "encryption", "key", "--timeout", "2").stdout)
+    os.mkdir(os.path.dirname(group.data(5)))
+    group.run(5, "snapshot", "restore", snapshot, "--encryption-keys", keys)
+    group.start(2)
+
+
+def check_removal_of_the_leader(group):
+    """Of two servers, the one that leaves must still vote. The command runs on its machine."""
+    def leads():
+        group.run(1, "member", "transfer", str(group.status(2)["id"]), check=False)
+        return group.status(2)["role"] == "leader"
+
+    wait_for("server 2 leads", leads)
+    remove(group, 2, asked=2)
 
 
 def check_restore_at_an_address(group):
@@ -110,8 +175,9 @@ def main():
     server_group.enter()
     with server_group.memory_folder() as folder, MovingGroup(sys.argv[1], folder) as group:
         group.begin(3)
-        for check in (check_wrong_clock, check_wiped_server, check_new_addresses, check_removal,
-                      check_restore_at_an_address):
+        for check in (check_wrong_clock, check_wiped_server, check_new_addresses,
+                      check_refused_removal, check_removal, check_backup_without_quorum,
+                      check_removal_of_the_leader, check_restore_at_an_address):
             check(group)
 
 

@@ -169,7 +169,7 @@ static void figures_are_given_as_text(void **cmocka_state)
 static void arguments_that_cannot_be_read_are_malformed(void **cmocka_state)
 {
     static const enum verb verbs[] = {VERB_STATUS, VERB_METRICS, VERB_QUERY, VERB_ENTRIES,
-        VERB_BACKUP, VERB_REMOVE, VERB_TRANSFER, VERB_SHELF};
+        VERB_BACKUP, VERB_REMOVE, VERB_TRANSFER, VERB_SHELF, VERB_DRAIN};
     static const uint8_t wrong[] = {0x91, 0xa1, 'x'};
 
     (void)cmocka_state;
@@ -180,6 +180,16 @@ static void arguments_that_cannot_be_read_are_malformed(void **cmocka_state)
         assert_int_equal(answer.result, ERR_MALFORMED);
         assert_int_equal(answer.replies, 1);
     }
+}
+
+static void a_server_does_not_drain_in_place_of_another(void **cmocka_state)
+{
+    AUTO(rig_answer_deinit) struct rig_answer answer;
+
+    (void)cmocka_state;
+    server_rig_ask_number(rig.client, VERB_DRAIN, 7, &answer);
+    server_rig_await(&rig, &answer);
+    assert_int_equal(answer.result, ERR_NOT_FOUND);
 }
 
 static void clients_cannot_do_what_is_for_servers(void **cmocka_state)
@@ -397,6 +407,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(figures_are_given_as_text, setup_one, teardown),
         cmocka_unit_test_setup_teardown(
             arguments_that_cannot_be_read_are_malformed, setup_one, teardown),
+        cmocka_unit_test_setup_teardown(
+            a_server_does_not_drain_in_place_of_another, setup_one, teardown),
         cmocka_unit_test_setup_teardown(clients_cannot_do_what_is_for_servers, setup_one, teardown),
         cmocka_unit_test_setup_teardown(
             too_many_requests_of_one_client_are_refused, setup_one, teardown),
