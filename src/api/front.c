@@ -256,6 +256,7 @@ static enum err create_like(
     if (!is_listening) {
         core_allow_lag(front->core, front);
     }
+    front->balancers = first->balancers;
     front->shared.aside = first->shared.aside;
     front->shared.token_key = first->shared.token_key;
     front->shared.authenticator = first->shared.authenticator;
@@ -307,6 +308,11 @@ void front_set_authenticator(struct front *front, struct authenticator *authenti
 void front_set_access(struct front *front, const struct exchange_access_settings *settings)
 {
     front->shared.access = *settings;
+}
+
+void front_set_balancers(struct front *front, struct bytes balancers)
+{
+    front->balancers = balancers;
 }
 
 enum err front_record_crash(struct front *front, uint64_t index)

@@ -82,6 +82,10 @@ void front_set_user_tokens(struct front *front, const struct user_tokens *tokens
  * port of the cluster, such as `peer_port`. */
 void front_set_external_ips(struct front *front, bool is_denied, uint16_t peer_port);
 
+/* Before the front runs: accept the PROXY protocol from these comma-separated addresses and CIDRs.
+ * They must outlive the front. */
+void front_set_balancers(struct front *front, struct bytes balancers);
+
 /* Before the front runs: as audit_record_crash(). */
 MUST_USE enum err front_record_crash(struct front *front, uint64_t index);
 
@@ -125,7 +129,8 @@ void front_fail_readiness(struct front *front);
 /*
  * From the thread that calls front_stop(), once and before that: stop listening, fail /readyz, and
  * close each connection after its response, or once it has been idle for FRONT_DRAIN_IDLE_MS.
- * Watches end within FRONT_DRAIN_STREAMS_MS, and the streams of containers get that long.
+ * After front_set_balancers(), it listens until the drain ends, for connections with a PROXY
+ * header. Watches end within FRONT_DRAIN_STREAMS_MS, and the streams of containers get that long.
  * A client that has read nothing of its response for FRONT_DRAIN_STALL_MS is not waited for.
  * `on_drained` is called in the world `home` when no other request is left, at the latest after
  * FRONT_DRAIN_MS or front_stop(), and before `on_stopped`.

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/front_connection_impl.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/audit/audit.h"
@@ -74,6 +73,7 @@ static void release(struct front_connection *connection)
     front_line_deinit(&connection->line);
     buffer_deinit(&connection->input);
     buffer_deinit(&connection->upload);
+    buffer_deinit(&connection->preface);
     free(connection);
 }
 
@@ -690,7 +690,7 @@ static void on_read(void *data, enum err result, struct bytes chunk)
         if (connection->phase == LINGERING) {
             return;
         }
-        err = front_line_decrypt(&connection->line, chunk, &connection->input);
+        err = front_source_read(connection, chunk);
         front_line_flush(&connection->line);
     }
     if (err == ERR_UNAUTHORIZED && connection->phase == HEAD && connection->line.tls != NULL) {
@@ -743,18 +743,14 @@ void front_connection_tick(struct front_connection *connection, uint64_t now_ms)
 void front_connection_begin(struct front *front, struct env_stream *stream)
 {
     struct front_connection *connection = calloc(1, sizeof *connection);
-    const char *colon;
 
     if (connection == NULL) {
         env_stream_destroy(&stream);
         return;
     }
     connection->front = front;
-    snprintf(connection->source, sizeof connection->source, "%s", env_stream_peer(stream));
-    colon = strrchr(connection->source, ':');
-    if (colon != NULL) {
-        connection->source[colon - connection->source] = '\0';
-    }
+    connection->accepted_ms = now_of(connection);
+    front_source_init(connection, stream);
     buffer_init(&connection->input, INPUT_MAX);
     buffer_init(&connection->upload, INPUT_MAX);
     connection->deadline_ms = now_of(connection) + FRONT_HANDSHAKE_MS;

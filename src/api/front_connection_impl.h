@@ -60,6 +60,9 @@ struct front_connection {
     struct env_job rest;
     size_t held;         /* Of core_held(). */
     const char *refusal; /* Why the client's certificate is not accepted, or NULL. */
+    uint64_t accepted_ms;
+    struct buffer preface; /* The first bytes, which may be a PROXY header, */
+    bool is_source_known;  /* until this is set. */
     char source[ENV_ADDRESS_MAX];
 };
 

@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lets the clients of an API thread finish before the server stops. */
-#include "api/front_connection_impl.h"
+#include <sys/param.h>
 
 #include "api/exchange_impl.h"
+#include "api/front_connection_impl.h"
 #include "api/front_streams.h"
 
 enum { STEP_MS = 50, WATCHES_PER_STEP_MIN = 10 };
+
+/* Closing the listener resets the connections in its backlog. By this time, a load balancer that
+ * checks every 2 s has stopped sending new ones. */
+enum { NOTICE_MS = 3000 };
 
 /* If all watches ended at once, their clients would reach the other servers at once. */
 static void end_some_watches(struct front *front, uint64_t elapsed_ms)
@@ -36,8 +41,10 @@ static bool is_awaited(const struct exchange *exchange, uint64_t elapsed_ms)
 }
 
 /* Returns whether to wait for the connection. One that is idle may be closed. */
-static bool drain_connection(struct front_connection *connection, uint64_t elapsed_ms)
+static bool drain_connection(struct front_connection *connection)
 {
+    const uint64_t elapsed_ms = env_now_ms(connection->front->env) -
+                                MAX(connection->front->drain.begun_ms, connection->accepted_ms);
     const bool is_sending = connection->line.writes > 0 || front_line_unsent(&connection->line) > 0;
     const uint64_t stalled_ms = connection->line.stalled_ms;
 
@@ -72,15 +79,15 @@ static void on_step(void *data)
 {
     struct front *front = data;
     const uint64_t elapsed_ms = env_now_ms(front->env) - front->drain.begun_ms;
-    bool is_busy = false;
+    bool is_busy = front->listener != NULL && elapsed_ms < NOTICE_MS;
 
-    /* Not at the start: the clients must not reconnect while another thread still listens. */
+    /* Not at the start: the clients must not reconnect before the other threads drain. */
     front->drain.closes_connections = true;
     end_some_watches(front, elapsed_ms);
     for (struct list *link = front->connections.next, *next; link != &front->connections;
          link = next) {
         next = link->next;
-        is_busy |= drain_connection(front_connection_of(link), elapsed_ms);
+        is_busy |= drain_connection(front_connection_of(link));
     }
     /* Without a leader, the remaining requests cannot succeed. */
     if (!is_busy || elapsed_ms >= FRONT_DRAIN_MS || core_is_isolated(front->core)) {
@@ -105,8 +112,11 @@ static void on_begun(struct env_job *job)
 
     front->shared.is_draining = true;
     front->drain.begun_ms = env_now_ms(front->env);
-    env_listener_destroy(&front->listener);
-    if (list_is_empty(&front->connections) ||
+    /* A load balancer tells a server that drains from one that hangs by its health checks. */
+    if (front->balancers.size == 0) {
+        env_listener_destroy(&front->listener);
+    }
+    if ((front->listener == NULL && list_is_empty(&front->connections)) ||
         env_timer_create(front->env, on_step, front, &front->drain.timer) != ERR_OK) {
         front_drain_finish(front);
         return;

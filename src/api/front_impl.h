@@ -41,6 +41,8 @@ struct front {
     size_t waiting_count;
     uint64_t next_warning_ms;
     struct front_drain drain;
+    struct bytes balancers; /* The addresses that may send a PROXY header. */
+    uint64_t next_proxy_warning_ms;
     bool is_stopping;
     bool has_stopped;
     struct env *home;
@@ -71,6 +73,7 @@ bool front_is_full(const struct front *front, size_t size);
 
 static inline void front_drain_finish(struct front *front)
 {
+    env_listener_destroy(&front->listener);
     env_timer_destroy(&front->drain.timer);
     env_post(front->drain.home, &front->drain.done);
 }
@@ -97,6 +100,14 @@ struct exchange *front_connection_exchange(
 void front_connection_pump(struct front_connection *connection);
 
 struct front_connection *front_connection_of(struct list *link);
+
+/* -- The client's address (front_source.c) ----------------------------------------------------- */
+
+void front_source_init(struct front_connection *connection, const struct env_stream *stream);
+
+/* front_line_decrypt() into the connection's input, after the PROXY header if there is one.
+ * ERR_PROTOCOL if that is refused; ERR_SHUTDOWN for a new connection without one in a drain. */
+MUST_USE enum err front_source_read(struct front_connection *connection, struct bytes chunk);
 
 /* -- The limit on connections (front_admission.c) ---------------------------------------------- */
 

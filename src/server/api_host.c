@@ -272,8 +272,8 @@ static enum err issue_certificates(
     struct api_host *host, const struct authority *issuer, struct error *error)
 {
     static const char *const protocols[] = {"h2", "http/1.1", "http/1.0", NULL};
-    AUTO(buffer_deinit) struct buffer certificate = {0};
-    AUTO(pki_secret_deinit) struct buffer key = {0};
+    AUTO(buffer_deinit) struct buffer certificate = {.size_max = DATA_FILE_SIZE_MAX};
+    AUTO(pki_secret_deinit) struct buffer key = {.size_max = DATA_FILE_SIZE_MAX};
     struct tls_options tls = {.authority = buffer_bytes(&host->options.authority->certificate),
         .accepts = TLS_ACCEPT(PKI_ROLE_SERVER) | TLS_ACCEPT(PKI_ROLE_ADMIN) |
                    TLS_ACCEPT(PKI_ROLE_CLIENT) | TLS_ACCEPT(PKI_ROLE_ANONYMOUS),
@@ -294,8 +294,6 @@ static enum err issue_certificates(
 
     host->config = read_config(host);
     host->incarnation = names.incarnation;
-    buffer_init(&certificate, DATA_FILE_SIZE_MAX);
-    buffer_init(&key, DATA_FILE_SIZE_MAX);
     if (err == ERR_OK) {
         err = authority_issue_api(host->options.env, issuer, &names, &certificate, &key, error);
     }
@@ -560,6 +558,7 @@ static void set_access(struct api_host *host)
 {
     const struct api_access_flags *access = &host->options.access;
 
+    front_set_balancers(host->fronts[0].front, access->balancers);
     front_set_access(host->fronts[0].front,
         &(struct exchange_access_settings){.audiences = access->audiences,
             .reviews = review_host_client(host->reviews),

@@ -34,7 +34,8 @@ struct api_access_flags {
     const char *audiences;                          /* Separated by commas; NULL: the issuers. */
     struct webhook_credentials webhook_credentials; /* From the AdmissionConfiguration. */
     struct proxy_headers proxy;
-    struct bytes proxy_ca; /* The contents of proxy.ca_file. */
+    struct bytes proxy_ca;  /* The contents of proxy.ca_file. */
+    struct bytes balancers; /* --proxy-protocol-from */
     struct tls_policy tls;
     bool refuses_anonymous;
     bool has_short_tokens; /* --service-account-extend-token-expiration=false */

@@ -38,7 +38,8 @@ def mistakes_change_nothing(first, second):
 def set_up(machines, flags):
     """The first three machines become servers, the others nodes. Returns the nodes' command."""
     commands = re.findall(r"reckon join .*", machines[0].run(
-        "reckon init --journal-size 16 --tls-san %s %s" % (ENDPOINT, flags)))
+        "reckon init --journal-size 16 --tls-san %s --proxy-protocol-from %s %s"
+        % (ENDPOINT, ENDPOINT, flags)))
     for place, machine in enumerate(machines[1:]):
         machine.run(commands[min(place, 2)])
     machines[0].wait("[ $(reckon member list | grep -c voter) = 3 ]")

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/access/access_flags.h"
 
+#include "api/http/proxy_protocol.h"
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/try.h"
@@ -78,6 +79,7 @@ const char *access_flags_read(
     struct review_settings *access = &out_flags->webhooks[REVIEW_ACCESS];
 
     *out_flags = (struct api_access_flags){.audiences = arguments_list(&arguments->api_audiences),
+        .balancers = bytes_of_string(arguments->proxy_protocol_from.text),
         .refuses_anonymous = is_false(arguments->anonymous_auth),
         .has_short_tokens = is_false(arguments->extend_tokens)};
     *token = (struct review_settings){.path = arguments->token_webhook_config_file,
@@ -99,6 +101,10 @@ const char *access_flags_read(
                                     arguments->access_webhook_allowed_ttl != NULL ||
                                     arguments->access_webhook_denied_ttl != NULL)) {
         return "the --authorization-webhook-* flags need --authorization-webhook-config-file";
+    }
+    if (arguments->given[FLAG_proxy_protocol_from] &&
+        !proxy_protocol_are_senders(out_flags->balancers)) {
+        return "--proxy-protocol-from: expected IP addresses or CIDRs, separated by commas";
     }
     if (out_flags->audiences != NULL && has_empty_item(out_flags->audiences)) {
         return "--api-audiences: an audience is empty";

@@ -134,7 +134,7 @@ static const struct rule rules[] = {
             F(kubelet_preferred_address_types)}},
     {ANY_SUBCOMMAND, is_api_off, "with --api off",
         .flags = {F(anonymous_auth), F(tls_min_version), F(tls_cipher_suites), F(proxy_ca_file),
-            F(extend_tokens)}},
+            F(extend_tokens), F(proxy_protocol_from)}},
     {SUBCOMMAND_kubeconfig, has_data, "with --data; --api sets the address in the kubeconfig",
         .flags = {F(server)}},
     {SUBCOMMAND_doctor, lacks_server, "without --server or --data",

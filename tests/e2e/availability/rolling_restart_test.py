@@ -1,12 +1,14 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A rolling restart fails no write of clients that never retry: behind the manual's HAProxy, and
-through the Service `kubernetes`. HAProxy lets a stopping server finish slow requests, and still
-forwards deletions when all disks are full.
+through the Service `kubernetes`. HAProxy tells the servers its clients' addresses, lets a stopping
+server finish slow requests, takes the clients from a hung one, and still forwards deletions when
+all disks are full.
 
-    rolling_restart_test.py RECKON [upgrade]
+    rolling_restart_test.py RECKON [upgrade [OLD]]
 
-With `upgrade`, the servers have the previous release, and are upgraded as the manual describes.
+With `upgrade`, the servers and HAProxy's configuration are of the previous release, and are
+upgraded as the manual describes.
 """
 
 import contextlib
@@ -15,6 +17,7 @@ import json
 import os
 import select
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -30,7 +33,11 @@ from tests.upgrade import releases
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 SLICE = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes"
+SAMPLE = "docs/examples/haproxy.cfg"
 PAUSE_S = 0.02
+# HAProxy's connections come from this address, and so do those of direct clients and servers.
+FLAGS = ("--proxy-protocol-from", "10.9.0.0")
+CLIENT = "10.9.0.77"
 
 
 class RoutedGroup(server_group.Group):
@@ -40,11 +47,7 @@ class RoutedGroup(server_group.Group):
         return "10.9.0.%d" % number
 
 
-@contextlib.contextmanager
-def load_balancer(group):
-    """Yields its port."""
-    port = free_port()
-    text = (ROOT / "docs/examples/haproxy.cfg").read_text(encoding="utf-8")
+def configure(group, port, text):
     for old, new in ((":6443\n    default_backend", ":%d\n    default_backend" % port),
                      ("10.0.0.", "10.9.0."),
                      ("/etc/haproxy/reckon-ca.crt", group.data(1) + "/pki/ca.crt")):
@@ -52,13 +55,33 @@ def load_balancer(group):
         text = text.replace(old, new)
     with open(group.folder + "/haproxy.cfg", "w", encoding="utf-8") as file:
         file.write("global\n    stats socket %s/haproxy level admin\n%s" % (group.folder, text))
-    with subprocess.Popen(["haproxy", "-db", "-f", file.name]) as haproxy:
+
+
+@contextlib.contextmanager
+def load_balancer(group, text):
+    """Yields its port, and a function that reloads it with another configuration."""
+    def worker():
+        return next(line for line in tell_haproxy(group, "show info").splitlines()
+                    if line.startswith("Pid:"))
+
+    def reload(new_text):
+        former = worker()
+        configure(group, port, new_text)
+        haproxy.send_signal(signal.SIGUSR2)
+        wait_for("HAProxy has reloaded", lambda: worker() != former,
+                 retry_on=(OSError, StopIteration))
+        await_used(group, 1, 2, 3)
+
+    port = free_port()
+    configure(group, port, text)
+    with subprocess.Popen(["haproxy", "-W", "-db", "-f", group.folder + "/haproxy.cfg"]) as haproxy:
         try:
             wait_for("HAProxy forwards", lambda: https.Client(port, group.tls).request(
                 "GET", "/readyz")[0] == 200)
-            yield port
+            await_used(group, 1, 2, 3)
+            yield port, reload
         finally:
-            haproxy.kill()
+            haproxy.terminate()
 
 
 def tell_haproxy(group, command):
@@ -73,9 +96,14 @@ def haproxy_state(group, number):
                 if (row["# pxname"], row["svname"]) == ("servers", "server%d" % number))
 
 
-def await_down(group, number):
-    wait_for("HAProxy marks server %d as down" % number,
-             lambda: haproxy_state(group, number)["status"].startswith("DOWN"))
+def await_used(group, *numbers):
+    wait_for("HAProxy uses the servers %s" % (numbers,), lambda: all(
+        haproxy_state(group, number)["status"] == "UP" for number in numbers))
+
+
+def await_unused(group, number):
+    wait_for("HAProxy sends server %d no new connections" % number,
+             lambda: haproxy_state(group, number)["status"].startswith(("DOWN", "NOLB", "DRAIN")))
 
 
 class Writer(threading.Thread):
@@ -153,23 +181,23 @@ def restart(group, number):
 
 
 def upgrade(group, number):
+    """A server of 0.11.0 can reset a connection that arrives while it closes its listener."""
     tell_haproxy(group, "set server servers/server%d state drain" % number)
     wait_for("its connections end", lambda: haproxy_state(group, number)["scur"] == "0")
-    if group.status(number)["role"] == "leader":
-        group.run(number, "member", "transfer")
-    group.reckon = sys.argv[1]
+    group.reckon, group.flags = os.path.realpath(sys.argv[1]), FLAGS
     restart(group, number)
     tell_haproxy(group, "set server servers/server%d state ready" % number)
-    wait_for("HAProxy uses it again", lambda: haproxy_state(group, number)["status"] == "UP")
 
 
-def check_writes(group, writers, step):
+def check_writes(group, writers, step, finish=lambda: None):
     await_endpoints(group)
     for writer in writers:
         writer.start()
     for number in (1, 2, 3):
         await_writes(writers)
         step(group, number)
+        await_used(group, number)
+    finish()
     await_writes(writers)
     for writer in writers:
         writer.is_done.set()
@@ -184,22 +212,76 @@ def check_writes(group, writers, step):
     print("%d writes" % len(created))
 
 
-def check_slow_requests(group, port):
-    """They are completed only after HAProxy has given up on server 1."""
-    body, connections = b'{"metadata": {"generateName": "slow-"}}', []
-    wait_for("HAProxy uses server 1", lambda: haproxy_state(group, 1)["status"] == "UP")
-    for _ in range(6):
-        connection = group.tls.wrap_socket(socket.create_connection(("127.0.0.1", port), TIMEOUT_S),
-                                           server_hostname="127.0.0.1")
+def check_source(group, port, name):
+    with https.Client(port, group.tls) as client:
+        client.connection.source_address = (CLIENT, 0)
+        client.ask("POST", MAPS, {"metadata": {"name": name}})
+    wait_for("the audit log has the client's address", lambda: CLIENT in group.run(
+        1, "audit", "changes", "configmap/" + name, "-n", "default", "--json").stdout)
+
+
+def check_refused_headers(group):
+    def is_served(source, *parts):
+        with socket.create_connection((group.ip(1), 6443), TIMEOUT_S, (source, 0)) as plain:
+            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            try:
+                for part in parts:
+                    plain.sendall(part)
+                with group.tls.wrap_socket(plain, server_hostname=group.ip(1)) as connection:
+                    connection.sendall(b"GET /version HTTP/1.1\r\nHost: api\r\n\r\n")
+                    return connection.recv(12) == b"HTTP/1.1 200"
+            except OSError:
+                return False
+
+    header = b"PROXY TCP4 192.0.2.7 10.9.0.1 49153 6443\r\n"
+    expect(is_served(FLAGS[1], header[:3], header[3:]), "a named address may send a header")
+    expect(is_served(CLIENT), "another address is served without one")
+    expect(not is_served(CLIENT, header), "another address may not send one")
+    expect(not is_served(FLAGS[1], header, header), "a client cannot add a header of its own")
+    expect(not is_served(FLAGS[1], header.replace(b"TCP4", b"TCP6")), "a wrong header is refused")
+    with open(group.folder + "/1.log", encoding="utf-8") as log:
+        wait_for("the log names the flag", lambda: "--proxy-protocol-from does not" in log.read())
+
+
+def connect_to(group, port, number):
+    """A TLS connection that HAProxy has passed to that server."""
+    others = {1, 2, 3} - {number}
+    await_used(group, number)
+    for other in others:
+        tell_haproxy(group, "set server servers/server%d state drain" % other)
+    connection = group.tls.wrap_socket(socket.create_connection(("127.0.0.1", port), TIMEOUT_S),
+                                       server_hostname="127.0.0.1")
+    for other in others:
+        tell_haproxy(group, "set server servers/server%d state ready" % other)
+    return connection
+
+
+def check_hung_server(group, port):
+    with connect_to(group, port, 3) as connection:
+        os.kill(group.processes[3].pid, signal.SIGSTOP)
+        with contextlib.suppress(ConnectionError):
+            expect(connection.recv(1) == b"", "HAProxy closes the connection")
+    os.kill(group.processes[3].pid, signal.SIGCONT)
+
+
+def check_slow_request(group, port):
+    """It is completed only after HAProxy has noticed the stop, and has checked again."""
+    def is_refused():
+        try:
+            return not group.ask(1, "GET", "/version")
+        except https.ERRORS:
+            return True
+
+    body = b'{"metadata": {"name": "slow"}}'
+    with connect_to(group, port, 1) as connection:
         connection.sendall(b"POST %s HTTP/1.1\r\nHost: api\r\nContent-Type: application/json\r\n"
                            b"Content-Length: %d\r\n\r\n" % (MAPS.encode(), len(body)))
-        connections.append(connection)
-    group.processes[1].terminate()
-    await_down(group, 1)
-    for connection in connections:
+        group.processes[1].terminate()
+        wait_for("direct clients are turned away", is_refused)
+        await_unused(group, 1)
+        wait_for("further checks have run", lambda: int(haproxy_state(group, 1)["lastchg"]) >= 3)
         connection.sendall(body)
         expect(connection.recv(12) == b"HTTP/1.1 201", "a slow request is finished")
-        connection.close()
     group.processes.pop(1).wait(TIMEOUT_S)
 
 
@@ -218,28 +300,58 @@ def check_full_disks(group, port):
         group.start(number)
     for number in (1, 2, 3):
         wait_for("the disk is full", lambda one=number: group.status(one)["isFull"])
-        await_down(group, number)
+        await_unused(group, number)
     wait_for("a deletion passes HAProxy", delete)
 
 
-def main():
-    is_upgrade = sys.argv[2:] == ["upgrade"]
-    program = releases.binary("previous") if is_upgrade else sys.argv[1]
-    if program is None:
+def patient(sample):
+    """A server on a busy test machine may miss two checks without being hung."""
+    expect(" fall 2 " in sample, "the sample has fall 2")
+    return sample.replace(" fall 2 ", " fall 6 ")
+
+
+def check_upgrade(folder, sample):
+    old = sys.argv[3] if len(sys.argv) > 3 else releases.binary("previous")
+    if old is None:
         sys.exit(77)
+    commit = next(iter(releases.COMMITS.values()))
+    old_sample = subprocess.check_output(["git", "-C", ROOT, "show", commit + ":" + SAMPLE],
+                                         text=True)
+    with RoutedGroup(old, folder) as group:
+        group.begin(3)
+        with load_balancer(group, patient(old_sample)) as (port, reload):
+            writers = [Command(group, port, "client-%d" % number) for number in range(6)]
+            # After a reload, a single check that takes longer than `inter` marks a server as down.
+            check_writes(group, writers, upgrade,
+                         lambda: reload(patient(sample).replace("inter 2s", "inter 20s")))
+            check_source(group, port, "upgraded")
+        report = group.run(1, "audit", "reads", "secrets", "--json").stdout
+        expect("crashed" not in report, report)
+
+
+def check_restarts(folder, sample):
+    with RoutedGroup(sys.argv[1], folder, *FLAGS) as group:
+        group.begin(3)
+        version_1 = patient(sample).replace("send-proxy-v2", "send-proxy")
+        with load_balancer(group, version_1) as (port, reload):
+            check_source(group, port, "version-1")
+            reload(patient(sample))
+            check_source(group, port, "version-2")
+            check_refused_headers(group)
+            writers = [kind(group, port, "client-%d" % number)
+                       for number, kind in enumerate([Writer] * 4 + [Command] * 2)]
+            check_writes(group, [*writers, Pod(group, port, "pod")], restart)
+            check_slow_request(group, port)
+            check_hung_server(group, port)
+            check_full_disks(group, port)
+
+
+def main():
     server_group.enter()
     subprocess.run(["ip", "address", "add", "10.9.0.0/24", "dev", "lo"], check=True)
-    with server_group.memory_folder() as folder, RoutedGroup(program, folder) as group:
-        group.begin(3)
-        with load_balancer(group) as port:
-            kind = Command if is_upgrade else Writer
-            writers = [kind(group, port, "client-%d" % number) for number in range(6)]
-            if is_upgrade:
-                check_writes(group, writers, upgrade)
-                return
-            check_writes(group, [*writers, Pod(group, port, "pod")], restart)
-            check_slow_requests(group, port)
-            check_full_disks(group, port)
+    with server_group.memory_folder() as folder:
+        check = check_upgrade if sys.argv[2:3] == ["upgrade"] else check_restarts
+        check(folder, (ROOT / SAMPLE).read_text(encoding="utf-8"))
 
 
 if __name__ == "__main__":
