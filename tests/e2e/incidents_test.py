@@ -16,9 +16,10 @@ import re
 import subprocess
 import sys
 import tempfile
+import time
 
 from tests.e2e import machine
-from tests.support import selection
+from tests.support import polling, selection
 
 WAIT = "--timeout=%ds" % machine.TIMEOUT_S
 SCRIPT = ('trap "exit 0" TERM; [ $MODE = fast ] || echo "invalid mode $MODE"; '
@@ -109,6 +110,12 @@ class Shop:
                         "the incident has ended")
 
 
+def let_pods_prove_themselves():
+    """A pod counts as having worked after 2 s, plus three times what a failure takes."""
+    proven = time.monotonic() + 6
+    polling.wait_for("the pod has worked long enough", lambda: time.monotonic() > proven)
+
+
 def a_bad_image_is_undone_and_a_later_change_stays(shop):
     shop.deploy("web")
     shop.k("set", "image", "deployment/web", "main=%s:typo" % machine.image()[0], "--as", "ann",
@@ -127,6 +134,7 @@ def a_bad_image_is_undone_and_a_later_change_stays(shop):
 
 def a_config_map_hurts_at_the_next_restart(shop):
     shop.deploy("api")
+    let_pods_prove_themselves()
     shop.k("patch", "configmap", "api", "-p", '{"data":{"mode":"fsat"}}')
     shop.k("patch", "configmap", "api", "-p", '{"data":{"other":"2"}}')
     shop.k("annotate", "deployment", "api", "note=harmless")
@@ -135,12 +143,27 @@ def a_config_map_hurts_at_the_next_restart(shop):
     shop.k("delete", "pods", "-l", "app=api")
     text = shop.expect_incident("api", "CrashLoop", (
         "deployment/api +CrashLoop.*exits with code 3.*log: +invalid mode fsat.*"
-        "cause: +configmap/api: data.mode fast → fsat.*reason: +quoted"))
-    if any("cause" in item for item in shop.incidents("api")):
-        raise SystemExit("a cause is named without the log, and without a pod to compare with")
+        "cause: +configmap/api: data.mode fast → fsat.*reason: +compared"))
+    if not any("cause" in item for item in shop.incidents("api")):
+        raise SystemExit("the API, which reads no logs, names no cause")
     shop.undo("api", text)
     if shop.here.get("configmap", "api", "-n", "shop")["data"] != {"mode": "fast", "other": "2"}:
         raise SystemExit("the rollback undid the other key")
+
+
+def two_edits_are_listed_in_twenty_lines(shop):
+    shop.deploy("bill", command=["sh", "-c", "seq 30; " + SCRIPT])
+    let_pods_prove_themselves()
+    shop.k("patch", "configmap", "bill", "-p", '{"data":{"mode":"fsat"}}')
+    for number in range(8):
+        shop.k("create", "configmap", "note-%d" % number)
+    shop.k("set", "env", "deployment/bill", "POOL=20")
+    text = shop.expect_incident("bill", "CrashLoop", (
+        r"invalid mode fsat.*cause unknown\n +changes: \* deployment/bill.*POOL.*"
+        r"- configmap/note-7 created.*\* configmap/bill: data.mode"))
+    if len(text.splitlines()) > 20:
+        raise SystemExit("the answer has more than 20 lines")
+    shop.k("delete", "deployment", "bill")
 
 
 def a_secret_stays_secret(shop):
@@ -277,6 +300,7 @@ def unknown_names_are_errors(shop):
 
 
 TESTS = (a_bad_image_is_undone_and_a_later_change_stays, a_config_map_hurts_at_the_next_restart,
+         two_edits_are_listed_in_twenty_lines,
          a_secret_stays_secret, a_webhook_without_a_server_refuses_the_next_pod,
          the_cause_behind_an_operator_is_its_custom_resource, unknown_names_are_errors,
          an_undo_asks_first_and_fails_if_it_does_not_help,

@@ -13,18 +13,16 @@ import pathlib
 import re
 import sys
 import tempfile
-import time
 
 import yaml
 
 from tests.e2e import machine
-from tests.e2e.incidents_test import SCRIPT, Shop
-from tests.support import daemon, polling
+from tests.e2e.incidents_test import SCRIPT, Shop, let_pods_prove_themselves
+from tests.support import daemon
 
 WORD = "customer4711"  # Only the log has it.
-DIAGNOSIS = WORD + r".*cause: +configmap/cart: data.mode fast → fsat \(likely\)"
-# The old pod is gone if the new one was reported as ready before it exited.
-UNDECIDED = r".*(cause unknown|\(possible\))"
+UNDECIDED = r".*cause unknown.*configmap/cart: data.mode fast → fsat"
+DIAGNOSIS = WORD + UNDECIDED
 NO_LOG = "cannot be read" + UNDECIDED
 
 
@@ -38,18 +36,9 @@ def stop_later(stack, process):
     stack.callback(process.terminate)
 
 
-def fnv_1a(word):
-    value = 0x811c9dc5
-    for byte in word.encode():
-        value = (value ^ byte) * 0x01000193 % 2**32
-    return "%08x" % value
-
-
-def the_log_decides_between_two_edits(shop, command):
+def the_log_is_shown_beside_two_edits(shop, command):
     shop.deploy("cart", command=["sh", "-c", "echo unknown customer$((4700 + 11)); " + SCRIPT])
-    # A pod proves its settings after 2 s, plus three times what a failure takes.
-    proven = time.monotonic() + 6
-    polling.wait_for("the pod has worked long enough", lambda: time.monotonic() > proven)
+    let_pods_prove_themselves()
     shop.k("patch", "configmap", "cart", "-p", '{"data":{"mode":"fsat"}}')
     shop.k("set", "env", "deployment/cart", "POOL=20")
     # The command fails until the mirror has recorded the Deployment.
@@ -57,7 +46,7 @@ def the_log_decides_between_two_edits(shop, command):
                     "the mirror has the incident")
     expect_output(shop.shell(command), "add --logs-from KUBECONFIG" + UNDECIDED)
     shop.here.until(lambda: re.search(DIAGNOSIS, shop.shell(
-        "%s --logs-from %s" % (command, shop.here.config)), re.DOTALL), "the log is used")
+        "%s --logs-from %s" % (command, shop.here.config)), re.DOTALL), "the log is shown")
 
 
 def the_permissions_are_those_of_the_kubeconfig(shop, command):
@@ -100,16 +89,16 @@ def use_mirror(shop):
                                         source, "--api", "127.0.0.1:0"], data + ".log"))
         shop.here.until(lambda: "in sync" in shop.shell("reckon mirror status --data %s || true"
                                                         % data), "the mirror is in sync")
-        for test in (the_log_decides_between_two_edits, the_permissions_are_those_of_the_kubeconfig,
+        for test in (the_log_is_shown_beside_two_edits, the_permissions_are_those_of_the_kubeconfig,
                      another_cluster_is_not_believed, wrong_flags_are_refused):
             test(shop, command)
         shop.shell("reckon kubeconfig --data {0} > {0}.kubeconfig".format(data))
         shop.here.until(lambda: re.search(DIAGNOSIS, shop.shell(
             "reckon incidents -n shop --kubeconfig %s.kubeconfig --logs-from %s" % (data, source)),
-            re.DOTALL), "the log is also used through the mirror's API")
+            re.DOTALL), "the log is also shown through the mirror's API")
         shop.shell("reckon log export --data {0} > {0}.export".format(data))
     shop.shell("grep -q fsat %s.export" % data)
-    shop.shell("grep -rl -e %s -e %s %s*" % (WORD, fnv_1a(WORD), data), 1)
+    shop.shell("grep -rl -e %s %s*" % (WORD, data), 1)
     expect_output(shop.shell("%s --logs-from %s 2>&1" % (command, source), 1), "a running mirror")
 
 

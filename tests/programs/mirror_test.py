@@ -261,8 +261,16 @@ def check_field_managers(source, mirror):
 
 
 def check_incidents(source, mirror):
-    """No kubelet runs, so the test reports that the new image cannot be pulled."""
+    """No kubelet runs, so the test reports that the old image runs and the new one is missing."""
     admin = source.client()
+    old = next(one for one in admin.get(SHOP + "pods")["items"]
+               if one["spec"]["containers"][0]["image"].endswith(":1"))
+    admin.ask("PATCH", "%spods/%s/status" % (SHOP, old["metadata"]["name"]), {"status": {
+        "phase": "Running", "conditions": [{"type": "Ready", "status": "True"}],
+        "containerStatuses": [{
+            "name": "app", "image": "app.example/app:1", "imageID": "", "ready": True,
+            "restartCount": 0,
+            "state": {"running": {"startedAt": old["metadata"]["creationTimestamp"]}}}]}})
     pod = wait_for("a pod has the new image", lambda: [
         one for one in admin.get(SHOP + "pods")["items"]
         if one["spec"]["containers"][0]["image"].endswith(":2")])[0]

@@ -343,26 +343,20 @@ static enum err query_pages(struct query_run *query_run, struct doc *out_answer)
     return tree.err;
 }
 
-/* The first answer names the failing containers. Ask again with the words of their logs. */
+/* The answer names the failing containers. Add the last lines of their logs. */
 static enum err query_with_logs(struct query_run *query_run, struct doc *out_answer)
 {
     struct tree tree = {.arena = &query_run->arena};
     const struct kubectl_call source = {.kubeconfig = query_run->arguments->logs_from,
         .context = query_run->arguments->logs_context};
-    struct doc logs;
 
     TRY(query_into(query_run, tree.arena, out_answer));
     if (source.kubeconfig != NULL && !GET_BOOL(out_answer, IncidentsResult.mirror)) {
         return error_set(
             &query_run->error, ERR_INVALID, "--logs-from needs a mirror, and this is a cluster");
     }
-    logs = incident_logs_read(
+    incident_logs_attach(
         query_run->call, source.kubeconfig != NULL ? &source : NULL, &tree, out_answer);
-    query_run->question.request.logs = incident_logs_encode(&logs, tree.arena);
-    if (query_run->question.request.logs.size > 0) {
-        TRY(query_into(query_run, tree.arena, out_answer));
-    }
-    incident_logs_attach(&tree, &logs, out_answer);
     return tree.err;
 }
 
@@ -706,13 +700,12 @@ static enum err query_live(const struct arguments *arguments, const struct query
     return check_subject(out_answer, error);
 }
 
-enum err history_command_query_incidents(const struct arguments *arguments, bool reads_logs,
-    struct arena *arena, struct doc *out_answer, struct error *error)
+enum err history_command_query_incidents(const struct arguments *arguments, struct arena *arena,
+    struct doc *out_answer, struct error *error)
 {
-    const struct query_question question = {
-        .verb = QUERY_INCIDENTS, .request.workloads = HISTORY_WORKLOADS_HEALTH};
+    const struct query_question question = {.verb = QUERY_INCIDENTS};
 
-    return query_live(arguments, &question, !reads_logs, arena, out_answer, error);
+    return query_live(arguments, &question, true, arena, out_answer, error);
 }
 
 enum err history_command_query_history(const struct arguments *arguments, struct arena *arena,

@@ -67,9 +67,9 @@ MUST_USE enum err history_command_query_offline(const char *dir,
     const struct query_question *question, struct arena *arena, struct doc *out_answer,
     struct error *error);
 
-/* Query a running cluster for incidents and workload health. Errors as for kubectl_call_raw(). */
+/* Query a running cluster for incidents. Errors as for kubectl_call_raw(). */
 MUST_USE enum err history_command_query_incidents(const struct arguments *arguments,
-    bool reads_logs, struct arena *arena, struct doc *out_answer, struct error *error);
+    struct arena *arena, struct doc *out_answer, struct error *error);
 
 /* Query a running cluster as `reckon history` would. Errors as for kubectl_call_raw(), and
  * ERR_UNSUPPORTED if the server is too old. */

@@ -145,6 +145,7 @@ static void check_workload(struct breakage_state *state, const struct object *ob
         return;
     }
     breakage_check_calls(state, workload);
+    breakage_check_attempts(state, workload);
     if (breakage->request.is_traffic_only) {
         return;
     }
@@ -321,7 +322,8 @@ static const struct object *next_subject(struct breakage *breakage)
         struct object_key where = object_key_of(resource->group, resource->plural, "", "");
 
         where.namespace = breakage->request.namespace;
-        if (resource->has_traffic || !breakage->request.is_traffic_only) {
+        if (resource->has_traffic || !breakage->request.is_traffic_only ||
+            breakage->request.subject.size > 0) {
             breakage_seek(&breakage->cursor, breakage->after.view, where);
             narrow_to_subject(breakage);
             object = incidents_next(&breakage->cursor);

@@ -14,6 +14,7 @@
 
 #include "history/rollback/rollback.h"
 #include "writer/secret.h"
+#include "writer/view_rbac.h"
 
 /* The check of an uncertain finding, and the reason of an omission, where the user's permissions
  * keep the change itself from being checked. Both depend on nothing that the user may not read. */
@@ -23,8 +24,17 @@
 /* The check of an Ingress whose controller may not read what it needs. */
 #define BREAKAGE_PERMISSION_CHECK "ControllerPermission"
 
+/* The check of `attempts`. */
+#define BREAKAGE_DENIED_CHECK "DeniedRequest"
+
 struct breakage;
 struct breakage_usage;
+
+/* A request that a service account has made. */
+struct breakage_attempt {
+    struct bytes user;
+    struct rbac_action action;
+};
 
 struct breakage_request {
     /* Without `before`, everything that looks broken is listed, although it may never have worked.
@@ -36,6 +46,11 @@ struct breakage_request {
     struct bytes subject;             /* Check only the object with this key; empty: all. */
     bool is_traffic_only;             /* Check only calls, Services and routes. */
     bool is_dry_run;                  /* Also list what is uncertain, or shows no outage yet. */
+    /* The subject is known to lack pods. So a Service counts as needed, and a workload's next pod
+     * as an additional one. */
+    bool lacks_pods;
+    const struct breakage_attempt *attempts; /* They must be allowed. */
+    uint32_t attempts_count;
     uint64_t now_ms;
     struct secret_decrypter decrypter; /* May be zeroed. */
     bool (*may_read)(void *data, struct bytes key);
@@ -84,6 +99,8 @@ bool breakage_is_complete(const struct breakage *breakage);
 
 /* What was not checked because of a limit: an array of static texts. Accepts NULL. */
 struct doc breakage_limits(const struct breakage *breakage);
+
+bool breakage_is_check(const struct breakage_finding *finding, const char *check);
 
 /* Whether two findings about one subject describe the same failure. */
 bool breakage_is_same(const struct breakage_finding *a, const struct breakage_finding *b);

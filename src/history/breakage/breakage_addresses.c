@@ -41,8 +41,8 @@ static struct bytes find_similar(
         const struct bytes key = object_key_encoded(service);
         const struct object_key own = incidents_parts(key);
         const bool is_similar = bytes_are_equal(own.namespace, wanted.namespace)
-                                    ? change_words_has_word(own.name, wanted.name) ||
-                                          change_words_has_word(wanted.name, own.name)
+                                    ? object_text_has_name(own.name, wanted.name) ||
+                                          object_text_has_name(wanted.name, own.name)
                                     : bytes_are_equal(own.name, wanted.name);
 
         if (is_similar && (is_qualified || has_port(state, service, call->port)) &&

@@ -51,6 +51,26 @@ bool breakage_allows(struct breakage_state *state, const struct breakage_workloa
                                  .namespace = object.namespace});
 }
 
+void breakage_check_attempts(struct breakage_state *state, const struct breakage_workload *pods)
+{
+    const struct breakage_request *request = &state->breakage->request;
+    struct identity identity;
+
+    for (uint32_t i = 0; i < request->attempts_count; i++) {
+        const struct rbac_action *action = &request->attempts[i].action;
+
+        identity_init(&identity, state, pods);
+        if (bytes_are_equal(request->attempts[i].user, identity.user.name) &&
+            !allows(&identity, action)) {
+            breakage_report(state,
+                (struct breakage_finding){.check = BREAKAGE_DENIED_CHECK,
+                    .detail = text_format(&state->breakage->scratch, "%u", i)},
+                "its service account's request to %.*s %.*s is denied", TEXT_OF(action->verb),
+                TEXT_OF(action->resource));
+        }
+    }
+}
+
 static bool has_token(const struct identity *identity)
 {
     const struct doc *spec = &identity->workload->pod.spec;

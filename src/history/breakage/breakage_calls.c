@@ -238,7 +238,7 @@ static void scan_containers(struct calls *calls, const struct doc *containers)
         for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
             FOR_EACH (word, lists[i]) {
                 scan(calls, BREAKAGE_NO_TEXT,
-                    change_words_text(word, &calls->state->breakage->scratch));
+                    object_text_of(word, &calls->state->breakage->scratch));
             }
         }
     }

@@ -196,6 +196,7 @@ const struct breakage_binding *breakage_bindings(
 const struct breakage_binding *breakage_api_binding(
     struct breakage_state *state, struct bytes account);
 void breakage_check_binding(struct breakage_state *state, const struct object *binding);
+void breakage_check_attempts(struct breakage_state *state, const struct breakage_workload *pods);
 bool breakage_allows(struct breakage_state *state, const struct breakage_workload *workload,
     const char *verb, struct object_key object);
 
@@ -284,14 +285,12 @@ bool breakage_lacks_namespace(struct breakage_state *state, struct bytes host);
 /* For a new address that names no Service. */
 void breakage_check_address(struct breakage_state *state, const struct breakage_call *call);
 
-/* -- breakage_calls.c, breakage_routes.c ------------------------------------------------------- */
+/* -- breakage_calls.c, breakage_routes.c, breakage_monitors.c ---------------------------------- */
 
 void breakage_check_calls(struct breakage_state *state, const struct breakage_workload *workload);
 void breakage_check_ingress(struct breakage_state *state, const struct object *ingress);
 void breakage_check_route(struct breakage_state *state, const struct object *route);
 void breakage_check_gateway(struct breakage_state *state, const struct object *gateway);
-
-/* breakage_monitors.c */
 void breakage_check_monitor(struct breakage_state *state, const struct object *monitor);
 
 /* For a webhook configuration or an APIService. */

@@ -84,8 +84,8 @@ void breakage_check_monitor(struct breakage_state *state, const struct object *m
             continue;
         }
         has_namesake |=
-            change_words_has_word(key.name, own.name) ||
-            (change_words_has_word(own.name, key.name) && text_ends_with(own.name, "-metrics"));
+            object_text_has_name(key.name, own.name) ||
+            (object_text_has_name(own.name, key.name) && text_ends_with(own.name, "-metrics"));
         if (label_selector_matches_packed(
                 &selector, object_peek_value(service, "metadata", "labels"))) {
             if (has_target(state, &spec, service)) {

@@ -173,6 +173,9 @@ static void check_quota(
     const struct quantity zero = {0};
     struct tree tree = {.arena = &state->breakage->scratch};
     struct breakage_finding finding = refused;
+    const bool is_additional = state->breakage->request.lacks_pods;
+    const struct doc used = breakage_peek(
+        state, breakage_get(&state->breakage->after, object_key_encoded(object)), "status", "used");
     struct admission_quota_item quota;
     bool is_counted;
 
@@ -187,9 +190,15 @@ static void check_quota(
                                     ? quota_object_usage(kind, pod, line->resource, 0)
                                     : zero;
 
-        if (quantity_compare(&usage, &zero) > 0 &&
-            (quantity_compare(&line->used, &line->hard) > 0 ||
-                quantity_compare(&usage, &line->hard) > 0)) {
+        struct quantity total = line->used;
+
+        /* An earlier version of the quota has the usage of its own time. */
+        if (is_additional && doc_get(&used, line->resource) != NULL &&
+            quantity_parse(doc_bytes(doc_get(&used, line->resource)), &total) == ERR_OK) {
+            total = quantity_add(&total, &usage);
+        }
+        if (quantity_compare(&usage, &zero) > 0 && (quantity_compare(&total, &line->hard) > 0 ||
+                                                       quantity_compare(&usage, &line->hard) > 0)) {
             breakage_report(state, finding, "its pods are refused: %.*s exceeds %s",
                 TEXT_OF(line->resource), breakage_name(state, finding.evidence[0]));
         }
@@ -223,7 +232,8 @@ static struct doc check_admission(
     if (err == ERR_OK) {
         err = writing_create(&writing, builtin_kind(KIND_POD), &pod);
     }
-    if (err == ERR_FORBIDDEN && writing.failure.by.is_quota) {
+    if ((err == ERR_FORBIDDEN && writing.failure.by.is_quota) ||
+        (err == ERR_OK && breakage->request.lacks_pods)) {
         incidents_seek(
             &cursor, view_map(state->view), KIND_RESOURCE_QUOTA, workload->pod.namespace->name);
         while ((quota = incidents_next(&cursor)) != NULL) {
@@ -232,7 +242,7 @@ static struct doc check_admission(
     } else if (err == ERR_FORBIDDEN) {
         breakage_report(state, refused, "%.*s", TEXT_OF(writing.failure.message));
     } else if (err == ERR_INVALID &&
-               text_contains(change_words_text(GET(&pod, Pod.metadata.annotations), source.arena),
+               text_contains(object_text_of(GET(&pod, Pod.metadata.annotations), source.arena),
                    "limit-ranger")) {
         breakage_report(state, refused, "its pods are invalid with the defaults of a LimitRange");
     }
@@ -306,6 +316,44 @@ const struct doc *breakage_nodes(struct breakage_state *state)
     return &state->nodes;
 }
 
+/* The closest fit of any node. Decoding all nodes pays only if many workloads are checked. */
+static enum fit find_fit(struct breakage_state *state, const struct demand *demand)
+{
+    struct arena *scratch = &state->breakage->scratch;
+    enum fit best = FIT_NOT_SELECTED;
+    struct incident_cursor cursor;
+    const struct object *object;
+
+    if (state->breakage->request.subject.size == 0) {
+        FOR_EACH (node, breakage_nodes(state)) {
+            const enum fit fit = fit_of(demand, node);
+
+            if (fit == FIT_POSSIBLE) {
+                return fit;
+            }
+            best = fit > best ? fit : best;
+        }
+        return best;
+    }
+    incidents_seek(&cursor, view_map(state->view), KIND_NODE, BREAKAGE_NO_TEXT);
+    while (best != FIT_POSSIBLE && (object = incidents_next(&cursor)) != NULL) {
+        const struct arena_mark mark = arena_mark(scratch);
+        const struct doc labels = breakage_peek(state, object, "metadata", "labels");
+        const struct placement_node place = {
+            .name = incidents_parts(object_key_encoded(object)).name,
+            .labels = labels.type == DOC_OBJECT ? &labels : NULL};
+
+        if (node_match_allows(&demand->match, &place)) {
+            const struct doc node = incidents_doc(object, scratch);
+            const enum fit fit = fit_of(demand, &node);
+
+            best = fit > best ? fit : best;
+        }
+        arena_release(scratch, mark);
+    }
+    return best;
+}
+
 static void check_placement(
     struct breakage_state *state, const struct breakage_workload *workload, const struct doc *spec)
 {
@@ -314,24 +362,19 @@ static void check_placement(
         [FIT_TAINTED] = "those that match are cordoned, or have a taint that it does not tolerate",
         [FIT_TOO_SMALL] = "it requests more than any of them has"};
     struct demand demand = {.spec = spec, .is_daemon = workload->kind == KIND_DAEMON_SET};
-    enum fit best = FIT_NOT_SELECTED;
+    enum fit best;
 
     /* A new DaemonSet may be meant for nodes that the cluster does not have. */
-    if (spec == NULL || breakage_nodes(state)->count == 0 ||
+    if (spec == NULL || incidents_count(view_map(state->view), KIND_NODE, BREAKAGE_NO_TEXT) == 0 ||
         (demand.is_daemon && !breakage_existed(state, state->breakage->subject)) ||
         node_match_read(&demand.match, spec, &state->breakage->scratch) != ERR_OK) {
         return;
     }
     footprint_read(spec, &demand.footprint);
-    FOR_EACH (node, breakage_nodes(state)) {
-        enum fit fit = fit_of(&demand, node);
-
-        if (fit == FIT_POSSIBLE) {
-            return;
-        }
-        best = fit > best ? fit : best;
+    best = find_fit(state, &demand);
+    if (best != FIT_POSSIBLE) {
+        breakage_report(state, unschedulable, "its pods fit on no node: %s", reasons[best]);
     }
-    breakage_report(state, unschedulable, "its pods fit on no node: %s", reasons[best]);
 }
 
 /* An object that maps each architecture to an array of its Linux nodes. */

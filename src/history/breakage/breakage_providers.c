@@ -31,7 +31,7 @@ static bool requests(struct breakage_state *state, const struct object *custom, 
     }
     /* Operators name what they create after its owner. */
     return breakage_differs(state->breakage, object_key_encoded(custom), "spec", NULL) &&
-           !breakage_existed(state, key) && change_words_has_word(doc_bytes(&name), own.name);
+           !breakage_existed(state, key) && object_text_has_name(doc_bytes(&name), own.name);
 }
 
 /* Whether the resource is a common one that creates nothing for pods to use. */

@@ -300,7 +300,7 @@ static void check_probes(struct breakage_state *state, const struct doc *contain
             is_renumbered(state, container, name->integer)) {
             breakage_report(state,
                 (struct breakage_finding){.check = "MissingPort",
-                    .detail = change_words_text(name, &state->breakage->scratch)},
+                    .detail = object_text_of(name, &state->breakage->scratch)},
                 "container %.*s still probes its former port %lld",
                 TEXT_OF(GET_TEXT(container, Container.name)), (long long)name->integer);
         }

@@ -213,7 +213,7 @@ static void check_tls(struct breakage_state *state, const struct doc *spec, cons
     (void)breakage_cut(state->breakage, tree_count(hosts) > HOSTS_MAX, MANY_HOSTS);
     for (uint32_t i = 0; i < tree_count(hosts) && i < HOSTS_MAX; i++) {
         check_certificate(
-            state, key, change_words_text(&hosts->elements[i], &state->breakage->scratch));
+            state, key, object_text_of(&hosts->elements[i], &state->breakage->scratch));
     }
 }
 

@@ -72,7 +72,7 @@ static void check_new_selector(struct breakage_state *state, const struct object
 
         if ((kind == KIND_DEPLOYMENT || kind == KIND_DAEMON_SET || kind == KIND_STATEFUL_SET) &&
             (is_named_after(state, list->workload) ||
-                (change_words_has_word(own.name, incidents_parts(key).name) &&
+                (object_text_has_name(own.name, incidents_parts(key).name) &&
                     !breakage_existed(state, key))) &&
             !breakage_selects_stopped(state, service)) {
             breakage_report(state,

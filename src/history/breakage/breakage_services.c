@@ -319,10 +319,10 @@ static void check_port(
         }
     }
     if (finding.evidence[0].size > 0) {
-        finding.detail = change_words_text(GET(port, ServicePort.port), scratch);
+        finding.detail = object_text_of(GET(port, ServicePort.port), scratch);
         breakage_report(state, finding, "its port %.*s leads to port %.*s, which %s does not %s",
             TEXT_OF(finding.detail),
-            TEXT_OF(change_words_text(GET(port, ServicePort.targetPort), scratch)),
+            TEXT_OF(object_text_of(GET(port, ServicePort.targetPort), scratch)),
             breakage_name(state, finding.evidence[0]), finding.is_uncertain ? "declare" : "have");
     }
 }
@@ -343,7 +343,7 @@ static void check_admitted(
         finding.evidence[0] = object_key_encoded(list->workload->object);
     }
     old = breakage_peek(state, breakage_get(&breakage->before, breakage->subject), "spec", NULL);
-    finding.detail = change_words_text(GET(port, ServicePort.port), &breakage->scratch);
+    finding.detail = object_text_of(GET(port, ServicePort.port), &breakage->scratch);
     finding.evidence[1] = breakage_key(state, KIND_NETWORK_POLICY, namespace, bytes_of_string("-"));
     finding.is_uncertain = find_port(&old, GET_INT(port, ServicePort.port)) == NULL ||
                            breakage_has_plugin_policies(state, namespace);
@@ -364,7 +364,8 @@ void breakage_check_service(struct breakage_state *state, const struct object *s
         return;
     }
     if (backends == NULL) {
-        breakage_check_no_backend(state, service, is_exposed);
+        breakage_check_no_backend(
+            state, service, is_exposed || state->breakage->request.lacks_pods);
         return;
     }
     FOR_EACH (port, GET_LIST(&spec, ServiceSpec.ports)) {

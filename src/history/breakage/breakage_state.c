@@ -285,7 +285,7 @@ static struct bytes label_name(
     struct bytes namespace, const struct doc_member *label, struct arena *arena)
 {
     return text_format(arena, "%.*s %.*s=%.*s", TEXT_OF(namespace), TEXT_OF(doc_key(label)),
-        TEXT_OF(change_words_text(&label->value, arena)));
+        TEXT_OF(object_text_of(&label->value, arena)));
 }
 
 static void index_labels(struct breakage_state *state, const struct breakage_workload *workload)
@@ -439,6 +439,11 @@ const struct breakage_list *breakage_backends(
 }
 
 /* -- Findings ---------------------------------------------------------------------------------- */
+
+bool breakage_is_check(const struct breakage_finding *finding, const char *check)
+{
+    return strcmp(finding->check, check) == 0;
+}
 
 bool breakage_is_same(const struct breakage_finding *a, const struct breakage_finding *b)
 {

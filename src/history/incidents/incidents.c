@@ -112,9 +112,6 @@ enum err incidents_find(const struct history_query *history_query,
     struct tree *tree = &search.tree;
     struct doc answer = doc_object(), workloads = doc_array();
 
-    if (!incidents_check_logs(request->logs)) {
-        return error_set(error, ERR_INVALID, "logs: expected KEY:HASHES, separated by commas");
-    }
     tree_init(tree, arena);
     incidents_fail(&search, past_oldest(history_query->log, &search.oldest));
     incidents_tail_init(&search);

@@ -4,13 +4,12 @@
  * it. docs/reference/history-api.md describes the result, and decisions 0171, 0191 and 0260 the
  * method.
  *
- *   log ──▶ symptoms ──▶ incidents ──▶ candidates, callees ──▶ cause ──▶ outages ──▶ undo
+ *   log ──▶ symptoms ──▶ incidents ──▶ path ──▶ cause, or a list ──▶ outages ──▶ undo
  *
  * The folders follow the stages:
  *   symptoms/  finds the intervals in which objects were unhealthy, and merges them into incidents.
  *   evidence/  finds a pod that failed, the last one that worked, and what they use and call.
- *   causes/    proposes candidate changes, with one file for each type of dependency.
- *   ranking/   decides which candidates have evidence, and derives the confidence from it.
+ *   causes/    has one file for each of the three rules that name a cause, and one for the list.
  *   result/    groups incidents into outages, and names the command that undoes a cause.
  *   reads/     caches the log for all stages, since one analysis makes hundreds of reads.
  *
@@ -23,7 +22,7 @@
  *   would make the controller repeat it.
  * - The diagnosis can be wrong, so the rollback alone judges whether an undo is safe.
  * - The result depends only on the log and the query, so it also works offline. The client reads
- *   container logs, with its user's permissions, and sends hashes of their words.
+ *   container logs, with its user's permissions, and only shows them.
  *
  * Owner    the result belongs to the arena.
  * Thread   as for point-in-time reads (history/replay/past.h).
@@ -53,7 +52,6 @@ struct incidents_request {
     bool lists_health;        /* List workloads, and why each has not finished its rollout. */
     bool is_brief;            /* Describe only a few ongoing outages in full, */
     struct bytes expanded;    /* and the one with this ID. */
-    struct bytes logs;        /* "KEY:WORDS,...": container logs, encoded as in word_set.h. */
     const struct view *state; /* The whole state at `to`; NULL: read it from the log. */
 };
 
@@ -62,8 +60,5 @@ struct incidents_request {
 MUST_USE enum err incidents_find(const struct history_query *history_query,
     const struct incidents_request *request, struct arena *arena, struct doc *out_result,
     struct error *error);
-
-/* Whether `logs` has the form that a request needs. */
-bool incidents_check_logs(struct bytes logs);
 
 #endif

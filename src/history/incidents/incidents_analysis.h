@@ -5,9 +5,8 @@
 #ifndef HISTORY_INCIDENTS_INCIDENTS_ANALYSIS_H
 #define HISTORY_INCIDENTS_INCIDENTS_ANALYSIS_H
 
-#include "history/incidents/ranking/incidents_candidate.h"
+#include "history/incidents/causes/incidents_cause.h"
 
-#define INCIDENTS_CANDIDATES_MAX 8
 #define INCIDENTS_CALLS_MAX 32
 
 /* The last time that a pod of the workload is known to have worked. */
@@ -18,15 +17,16 @@ struct incident_baseline {
     uint64_t created;       /* The revision that created the pod. */
     uint64_t first_created; /* Creation revision of the oldest working pod with this template. */
     uint64_t revision;      /* Revision of the pod version that was seen working. */
+    uint64_t until;         /* The last revision at which it is known to have worked. */
     struct bytes template;
     struct object *pod; /* Holds a reference. */
 };
 
 /* The result of analysing one incident. It is allocated in the query result's arena. */
 struct incident_diagnosis {
-    struct incident *through;        /* The incident that explains this one. Never forms a cycle. */
-    struct incident_candidate cause; /* Its weight is WEIGHT_NONE if no cause was found. */
-    struct doc finding;              /* "explanation", "confidence" and so on. */
+    struct incident *through;    /* The incident that explains this one. Never forms a cycle. */
+    struct incident_cause cause; /* It has no evidence if no cause was found. */
+    struct doc finding;          /* "explanation", "confidence" and so on. */
     struct doc calls;
     struct doc path;       /* As `callees` of the analysis. */
     struct bytes pod;      /* The name of a failing pod. */
@@ -41,8 +41,7 @@ struct incident_analysis {
     struct incident *incident;
     struct incident_analysis *caller; /* If set, the failing `caller` calls this workload. */
     uint64_t horizon; /* Changes after this revision came too late to cause the symptom. */
-    /* The incident outlasted its original cause, so this second analysis also considers later
-     * changes. */
+    /* The incident outlasted its cause, so this second analysis checks a later state. */
     bool is_repeated;
     struct arena arena;
     struct bytes namespace;
@@ -61,59 +60,25 @@ struct incident_analysis {
     uint64_t exited_ms;    /* First container exit in the failing pod; 0: none. */
     bool was_ready;        /* Some pod was ready, even if too briefly to be the baseline. */
     bool has_ready_pod;    /* Another pod of the workload works. */
-    bool has_log;          /* `words` includes the container's log. */
-    struct word_set words; /* Those of all messages about the failure. */
     struct bytes probe;    /* The error of the last failed probe. */
     struct bytes sandbox;  /* Why the node could not create the pod's sandbox. */
     struct bytes program;  /* The command lines of the pod. */
 
     struct doc calls;         /* The edges of the call graph, as in the result. */
-    struct doc callees;       /* A map keyed by the called Services and workloads, nearest first. */
+    struct doc callees;       /* Maps the path, nearest first, to whether a pod is ready. */
     struct doc gaps;          /* Sentences that say what was not examined. */
     struct doc nodes;         /* A map keyed by the nodes of the workload's pods. */
     struct bytes failed_node; /* A member of `nodes` that is not ready. */
     uint64_t node_failed_s;   /* When `failed_node` stopped being ready. */
-    struct incident_candidate candidates[INCIDENTS_CANDIDATES_MAX]; /* Those with evidence first. */
-    uint32_t count;
+
+    struct object_map objects;     /* What the checks read, at the time of the failure. */
+    struct doc namespaces;         /* Those that `objects` has in full. */
+    struct incident_input *inputs; /* The workload's own come first. */
+    struct incident_input *last_input;
+    struct incident_cause cause;
 };
 
-/* Objects whose changes may explain an incident. */
-struct incident_dependency {
-    struct incident_analysis *analysis;
-    struct bytes key; /* Selects one object. If empty, the next three members select the objects. */
-    enum builtin kind;
-    struct bytes namespace; /* If empty, the namespace of the analysis. */
-    struct bytes name;      /* Empty: all objects of the kind. */
-    uint64_t after;         /* Changes up to this revision are known to be harmless. */
-    uint64_t to;            /* Last revision to examine; 0: `analysis->horizon`. */
-    bool is_cluster_wide;   /* If `name` is empty, search all namespaces. */
-    /* `concerns` evaluates the actual effect of each change, so the generic checks for reverted
-     * changes are skipped. */
-    bool is_evaluated;
-    bool is_off_path;   /* Keep only the changes with evidence. */
-    bool excludes_pods; /* Only the Node changes that incidents_walk_nodes() reports matter. */
-    /* Optional filter for changes. May set `is_done` and the texts of `candidate`. */
-    bool (*concerns)(struct incident_dependency *dependency, const struct past_change *change);
-    /* Rate how well a change explains the symptom. `field` is a changed scalar or list, or NULL for
-     * a creation or deletion. May set the evidence of `candidate`. */
-    enum incident_weight (*weigh)(struct incident_dependency *dependency,
-        const struct past_change *change, const struct diff_field *field);
-    void *data;
-    struct incident_candidate candidate; /* Initial values for each candidate. */
-    bool is_done;
-};
-
-/* -- incidents_candidates.c -------------------------------------------------------------------- */
-
-/* Walk the dependency's changes from newest to oldest, and keep those with evidence and the latest.
- */
-void incidents_examine(struct incident_dependency *dependency);
-
-/* The analysis that collects the candidates: this one, or that of the failing caller. */
-struct incident_analysis *incidents_top(struct incident_analysis *analysis);
-
-/* The weight of the best candidate. */
-enum incident_weight incidents_best(const struct incident_analysis *analysis);
+/* -- incidents_evidence.c ---------------------------------------------------------------------- */
 
 /* Return the last revision that is known to have worked; later changes are suspects. */
 uint64_t incidents_unproven(const struct incident_analysis *analysis);
@@ -121,11 +86,6 @@ uint64_t incidents_unproven(const struct incident_analysis *analysis);
 /* Return the revision just after the baseline pod became ready. Without a baseline, return the
  * revision that created `analysis->holder`. */
 uint64_t incidents_healthy_start(const struct incident_analysis *analysis);
-
-/* Weigh a change by when it happened relative to the failure. `is_live` means that it affects
- * running containers without a restart. */
-enum incident_weight incidents_weigh_timing(
-    const struct incident_analysis *analysis, const struct past_change *change, bool is_live);
 
 /* Classify the failure: the pod is blocked from starting, or it runs and fails. */
 bool incidents_is_waiting(const struct incident_analysis *analysis);
@@ -136,29 +96,26 @@ void incidents_record_gap(struct incident_analysis *analysis, const char *senten
 /* The same for a limit, which the coverage states too. */
 void incidents_record_limit(struct incident_analysis *analysis, const char *sentence);
 
-/* -- incidents_evidence.c ---------------------------------------------------------------------- */
+/* Whether the query can afford another read of whole namespaces, or of the cluster. */
+bool incidents_may_sweep(struct incident_analysis *analysis);
 
 struct incident_analysis incidents_begin(struct incident_search *search, struct incident *incident);
 void incidents_end(struct incident_analysis *analysis);
 
-/* When a container of the pod last started; 0: none has. */
-uint64_t incidents_find_start(const struct object *pod, struct arena *arena);
-
-/* Find the failing pod and the baseline. */
+/* Find the failing pod, the baseline, and a node of theirs that has failed. */
 void incidents_gather(struct incident_analysis *analysis);
 
-/* Like incidents_gather(), for a pod or workload that `caller` calls. `former` (or NULL) is a pod
- * that it had before the caller failed. */
-void incidents_gather_other(struct incident_analysis *analysis, struct incident_analysis *caller,
-    struct object *object, struct object *former);
+/* Read the spec of a pod or workload on the path of `caller`. */
+void incidents_gather_other(
+    struct incident_analysis *analysis, struct incident_analysis *caller, struct object *object);
+
+/* Whether the failed node is ready again at `revision`. */
+bool incidents_node_is_back(struct incident_analysis *analysis, uint64_t revision);
 
 /* -- incidents_messages.c ---------------------------------------------------------------------- */
 
-/* Set `words` and `probe`. */
+/* Set `probe` and `sandbox`. */
 void incidents_read_messages(struct incident_analysis *analysis);
-
-/* Add the errors in the log that the client has read for `workload` to `words`. */
-void incidents_read_log(struct incident_analysis *analysis, struct bytes workload);
 
 /* The container whose log a client should read: a failing one of the incident's workload, and any
  * of the first workloads on its path. Each result is empty if there is none. */
@@ -191,7 +148,7 @@ struct incident_references {
 /* Returns false if not all of them fit. */
 MUST_USE bool incidents_find_references(struct incident_references *references);
 
-/* incidents_config.c: whether the reference covers the field at `path`. */
+/* Whether the reference covers the field at `path`. */
 bool incidents_uses_key(const struct incident_reference *reference, struct bytes path);
 
 struct incident_call {
@@ -214,6 +171,9 @@ void incidents_find_calls(struct incident_analysis *analysis, struct incident_ca
 bool incidents_has_caller(
     struct incident_search *search, const struct object *service, uint64_t revision);
 
+/* "TYPE/NAME". */
+struct bytes incidents_name(struct incident_search *search, struct bytes key);
+
 /* An edge of the call graph. */
 struct doc incidents_edge(
     struct incident_search *search, struct bytes from, struct bytes to, const char *via);
@@ -232,51 +192,51 @@ struct incident_route *incidents_find_routes(
 struct bytes incidents_find_entrance(
     const struct object_map *objects, const struct object *ingress, struct arena *arena);
 
-/* -- Dependencies, one source file for each ---------------------------------------------------- */
+/* -- incidents_graph.c ------------------------------------------------------------------------- */
 
-void incidents_examine_template(struct incident_analysis *analysis);
-void incidents_examine_config(struct incident_analysis *analysis);
-void incidents_examine_admission(struct incident_analysis *analysis);
-void incidents_examine_mutation(struct incident_analysis *analysis);
-void incidents_examine_rbac(struct incident_analysis *analysis);
-void incidents_examine_capacity(struct incident_analysis *analysis);
-void incidents_examine_callees(struct incident_analysis *analysis);
-void incidents_examine_nodes(struct incident_analysis *analysis);
-void incidents_examine_nearby(struct incident_analysis *analysis);
+/* An object that a workload on the path is made from: its template, a ConfigMap, a claim... */
+struct incident_input {
+    struct bytes key;
+    struct incident_reference reference; /* Zeroed unless it is a ConfigMap or Secret. */
+    uint64_t after; /* Its pods can have loaded the changes after this revision only recently. */
+    bool is_own;    /* It belongs to the failing workload. */
+    struct incident_input *next;
+};
 
-/* incidents_nearby.c: whether the field can change what an object does. NULL is the whole object.
+/* Set `inputs`, `callees`, `calls` and `objects` for a workload, or else for the incident's object.
  */
-bool incidents_is_setting(const struct diff_field *field);
+void incidents_find_path(struct incident_analysis *analysis);
 
-/* incidents_admission.c: examine the labels that make an admission rule apply to the namespace. */
-void incidents_examine_opt_in(
-    struct incident_dependency rule, const struct doc *namespace_selector);
+/* Add all objects of a namespace to `objects`. */
+void incidents_load_namespace(struct incident_analysis *analysis, struct bytes namespace);
 
-/* incidents_template.c: weigh a field of a pod or its template. */
-enum incident_weight incidents_weigh_spec(
-    struct incident_analysis *analysis, const struct diff_field *field);
+/* Whether the failing workload uses or calls what the change has changed. Resets `scratch`. */
+bool incidents_is_on_path(struct incident_analysis *analysis, const struct past_change *change);
 
-/* Whether the field is a limit that was lowered, or that was set for the first time. */
-bool incidents_is_lowered(const struct diff_field *field);
+/* Whether an own input with this key, or any with `is_any`, covers the field; NULL: the object. */
+bool incidents_uses_field(const struct incident_analysis *analysis, struct bytes key,
+    const struct diff_field *field, bool is_any);
 
-/* incidents_nodes.c: whether the failed node is ready again at `revision`. */
-bool incidents_node_is_back(struct incident_analysis *analysis, uint64_t revision);
-
-/* Examine the eviction or deletion of the workload's pods. */
-void incidents_examine_evictions(struct incident_analysis *analysis);
-
-/*
- * incidents_network.c: examine the path of a call. `objects` has the Namespaces, and the Services,
- * policies and pods at both ends. `backends` gets the selected pods. Returns what is wrong, or "".
+/* -- The three rules. Each sets `analysis->cause` if it finds one -------------------------------
  */
-const char *incidents_examine_path(struct incident_analysis *analysis,
-    const struct incident_call *call, const struct object_map *objects,
-    struct object_map *backends);
 
-/*
- * incidents_service.c: examine a Service without endpoints. Returns the key of the workload behind
- * it, if any. Drops the incident if it is not a Service with a selector.
- */
-struct bytes incidents_examine_service(struct incident_analysis *analysis);
+/* incidents_checks.c: a breakage check fails with the change, and passes without it. */
+void incidents_find_evaluated(struct incident_analysis *analysis);
+
+/* incidents_compare.c: the change is the only difference between two pods. */
+void incidents_find_compared(struct incident_analysis *analysis);
+
+/* incidents_recorded.c: the log records that the change led to the failure. */
+void incidents_find_recorded(struct incident_analysis *analysis);
+
+/* -- Other parts ------------------------------------------------------------------------------- */
+
+/* incidents_changes.c: the list of changes for an incident without a cause. */
+struct doc incidents_list_changes(struct incident_analysis *analysis);
+
+/* incidents_endpoints.c: return the key of the workload behind a Service without endpoints, if any.
+ * Drops the incident if the Service has no selector, or if nothing needs its stopped workload.
+ * `out_has_failed`: its former pod still exists, but is not ready. */
+struct bytes incidents_find_backend(struct incident_analysis *analysis, bool *out_has_failed);
 
 #endif

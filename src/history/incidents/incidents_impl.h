@@ -76,8 +76,8 @@ struct incident_search {
     struct release_finder finder;
     struct view *roles; /* Roles and bindings at the end of the period; loaded on first use. */
     struct rbac *rbac;
-    uint32_t comparisons; /* Number of cluster-wide capacity comparisons so far. */
-    uint32_t sweeps;      /* Number of searches for indirect causes so far. */
+    uint32_t evaluations; /* The checks for causes so far, weighted by their size. */
+    uint32_t sweeps;      /* Number of reads of whole namespaces or of the cluster so far. */
     uint32_t depth;       /* Recursion depth of incidents_diagnose(). */
 
     bool has_ongoing_cause; /* An ongoing outage with a cause has been described in full. */
@@ -181,6 +181,7 @@ struct incident_cursor {
 void incidents_seek(struct incident_cursor *cursor, const struct object_map *map, enum builtin kind,
     struct bytes namespace);
 struct object *incidents_next(struct incident_cursor *cursor);
+uint64_t incidents_count(const struct object_map *map, enum builtin kind, struct bytes namespace);
 
 /* The labels and network policies of a namespace in `objects`. */
 struct service_path_namespace incidents_network_of(

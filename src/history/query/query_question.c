@@ -279,7 +279,6 @@ static enum err run_incidents(const struct question_run *run, struct doc *out_re
         .count_max = limit_of(run->question),
         .is_brief = asked->brief,
         .expanded = asked->expand,
-        .logs = asked->logs,
         .lists_workloads = asked->workloads == HISTORY_WORKLOADS_TRUE,
         .lists_health = asked->workloads == HISTORY_WORKLOADS_HEALTH,
         .state = run->query->has_state && asked->to.size == 0 ? run->query->types : NULL};

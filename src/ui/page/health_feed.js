@@ -5,7 +5,6 @@ import { ask, oldestRevision, record, serverNow } from "./api.js";
 import { knownUntil, present } from "./coverage.js";
 import { timestamp } from "./format.js";
 import { omissionsOf } from "./omissions.js";
-import { LogWords } from "./log_words.js";
 import { latestRevision } from "./change_pager.js";
 
 const DAY_MS = 24 * 3600 * 1000; // Incidents are loaded from at least this far back.
@@ -126,7 +125,6 @@ export class Feed {
     Object.assign(this, { namespace, range, onupdate, report });
     this.canceller = new AbortController();
     this.changes = new ChangeRange(namespace);
-    this.logs = new LogWords();
     this.incidents = [];
     this.incidentOmissions = [];
     this.workloads = [];
@@ -147,11 +145,9 @@ export class Feed {
 
   async readIncidents(from, signal) {
     const since = Math.min(from, present() - DAY_MS);
-    const query = () => ask(record("incidents",
+    const answer = await ask(record("incidents",
       { namespace: this.namespace, from: timestamp(since), limit: INCIDENTS_MAX, workloads: "health", hunks: "true",
-        brief: "true", expand: this.expandedId, logs: this.logs.parameter }), { signal });
-    const first = await query();
-    const answer = !this.mirror.server && await this.logs.update(first.items) ? await query() : first;
+        brief: "true", expand: this.expandedId }), { signal });
     const reported = await this.readReported(signal);
 
     this.reportedId = reported[0]?.id;

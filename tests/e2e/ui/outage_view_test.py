@@ -59,11 +59,7 @@ def the_page_opens_on_the_root_cause(view):
     wait_in(view, ".row[aria-selected=true]", "statefulset")
     wait_for("the log shows the crash", lambda: has_log_line(view, "fatal: " + EVIL), retry_on=())
     wait_in(view, ".events", "BackOff")
-    wait_in(view, ".ranking", "1. configmap/db-files")
     wait_in(view, ".summary h2", "3 of 3 workloads")
-    # The same text and hashes as in word_set_test.c.
-    expect(view.run(r"""return (await import("/log_words.js")).encode(
-        "a Foobar, --io-x 1.2. ERROR\nstarting up")"""), "bf9cf9688c88ca04e94218cc21918751")
     expect(text_of(view, ".members"), "deployment/api", "deployment/web")
     view.wait("return document.querySelectorAll('.broken button').length === 1")
     view.wait("""

@@ -316,7 +316,7 @@ const struct kube_sim_scenario kube_sim_breaking_changes[] = {
     {"wrong readiness probe", SERVERS, NULL, set_probe, NULL},
     {"wrong node selector", SCALED, NULL, set_node_selector, NULL},
     {"pod label no longer selected", SERVERS, NULL, set_label, NULL},
-    {"scaled beyond the nodes", SCALED, ask_much_cpu, scale_up, NULL},
+    {"scaled beyond the nodes", SCALED, ask_much_cpu, scale_up, NULL, true},
     {"scaled to zero", SCALED, add_ingress, scale_to_zero, NULL},
     {"ConfigMap value, at restart", SERVERS | CRON_JOB, NULL, edit_config_map, restart_container,
         true},
@@ -335,7 +335,7 @@ const struct kube_sim_scenario kube_sim_breaking_changes[] = {
     {"node drained", SCALED, pin, cordon_node, delete_pods},
     {"node label removed", SCALED, pin, unlabel_node, replace_pods},
     {"preempted by a healthy workload", SCALED, pin_with_cpu, preempt, NULL},
-    {"binding deleted, without a denial", SERVERS, add_binding, delete_binding, NULL},
+    {"binding deleted, without a denial", SERVERS, add_binding, delete_binding, NULL, true},
     {NULL, 0, NULL, NULL, NULL},
 };
 

@@ -27,7 +27,7 @@ static const char usage[] =
     "Runs a cluster per seed, with one breaking change among 100 unrelated ones. Seeds take the\n"
     "kinds of change in turn. Fails if less than 95% of the runs name the right change. A\n"
     "change that leaves no evidence, or reaches the pods together with a harmless edit, may\n"
-    "instead be listed among the first three rows.\n"
+    "instead be in the list of changes.\n"
     "\n"
     "  --seed N    the first seed (default 1)\n"
     "  --count N   how many seeds (default 1)\n"

@@ -20,9 +20,9 @@
 enum {
     FIELDS_MAX = 3,
     LIST_SIZE_MAX = 300,
-    CANDIDATES_MAX = 3,
     AFFECTED_MAX = 20,
     LOG_LINES_MAX = 5,
+    LINES_MAX = 20, /* Of an incident without a cause, before long lines are wrapped. */
     TEXT_SIZE_MAX = 1012
 };
 
@@ -237,44 +237,54 @@ static void write_source(
     }
 }
 
-/* Print the headline of a stack trace, and the last lines that differ. */
-static void write_log(struct history_printer *writing, const char *label, const struct doc *log)
+/* Print the headline of a stack trace, and the last lines that differ: at most `room` lines.
+ * Returns their number. */
+static uint32_t write_log(
+    struct history_printer *writing, const char *label, const struct doc *log, uint32_t room)
 {
     const struct doc *lines = GET(log, IncidentLog.lines);
     struct doc shown = doc_array();
 
-    for (uint32_t i = tree_count(lines); i-- > 0;) {
-        if (lines->elements[i].type == DOC_STRING &&
-            (shown.count < LOG_LINES_MAX ||
-                incident_logs_is_headline(doc_bytes(&lines->elements[i]))) &&
-            !tree_has(&shown, &lines->elements[i])) {
-            tree_append(&writing->tree, &shown, lines->elements[i]);
+    for (uint32_t i = tree_count(lines); i-- > 0 && room > 0;) {
+        const struct doc *line = &lines->elements[i];
+
+        if (line->type != DOC_STRING || tree_has(&shown, line)) {
+            continue;
+        }
+        if (incident_logs_is_headline(doc_bytes(line)) && shown.count == room) {
+            shown.count--;
+        }
+        if (shown.count < room &&
+            (shown.count < LOG_LINES_MAX || incident_logs_is_headline(doc_bytes(line)))) {
+            tree_append(&writing->tree, &shown, *line);
         }
     }
     for (uint32_t i = shown.count; i > 0; i--) {
         add_line(writing, i == shown.count ? label : "", doc_bytes(&shown.elements[i - 1]));
     }
+    return shown.count;
 }
 
-static void write_messages(struct history_printer *writing, const struct doc *item, bool is_mirror)
+/* Print the failing container's log, or why there is none. Returns the number of lines. */
+static uint32_t write_own_log(
+    struct history_printer *writing, const struct doc *item, bool is_mirror, uint32_t room)
 {
     const struct doc *log = GET(item, Incident.log);
-    struct bytes probe = GET_TEXT(item, Incident.probe), line;
 
-    if (text_next(&probe, '\n', &line)) {
-        add_line(writing, "probe:", line);
-    }
-    write_log(writing, "log:", log);
     if (log != NULL && is_mirror && writing->arguments->logs_from == NULL &&
         writing->arguments->moment == NULL) {
         add_line(writing, "note:",
-            bytes_of_string("a mirror has no container logs, which can change the diagnosis: to "
-                            "read them from its source, add --logs-from KUBECONFIG"));
-    } else if (GET_BOOL(log, IncidentLog.unreadable)) {
+            bytes_of_string("a mirror has no container logs: to read them from its source, add "
+                            "--logs-from KUBECONFIG"));
+        return 1;
+    }
+    if (GET_BOOL(log, IncidentLog.unreadable)) {
         add_line(writing, "note:",
             text_format(writing->tree.arena, "the log of pod/%.*s cannot be read",
                 TEXT_OF(GET_TEXT(log, IncidentLog.pod))));
+        return 1;
     }
+    return write_log(writing, "log:", log, room);
 }
 
 static void write_cause(struct history_printer *writing, const struct doc *item, bool is_mirror)
@@ -307,46 +317,54 @@ static void write_cause(struct history_printer *writing, const struct doc *item,
     write_undo(writing, cause, is_mirror);
 }
 
-static void write_alternatives(struct history_printer *writing, const struct doc *item)
+static void write_changes(struct history_printer *writing, const struct doc *item)
 {
-    const struct doc *candidates = GET(item, Incident.candidates);
-    const struct doc *recent = GET(item, Incident.recentChanges),
-                     *gaps = GET(item, Incident.notExamined);
+    FOR_EACH (change, GET_LIST(item, Incident.recentChanges)) {
+        add_line(writing, INDEX_OF(change) == 0 ? "changes:" : "",
+            text_format(writing->tree.arena, "%c %.*s",
+                GET_BOOL(change, IncidentChange.onPath) ? '*' : '-',
+                TEXT_OF(history_command_candidate(writing, item, change))));
+    }
+}
 
-    FOR_EACH (change, candidates) {
-        if (!HAS(item, Incident.cause)) {
-            write_change(writing, item, INDEX_OF(change) == 0 ? "path:" : "", change);
-        } else if (GET_BOOL(change, IncidentChange.equallyLikely)) {
-            write_change(writing, item, "or:", change);
-        } else if (INDEX_OF(change) < CANDIDATES_MAX) {
-            write_change(writing, item, "related:", change);
-        }
-    }
-    FOR_EACH (change, recent) {
-        write_change(writing, item, INDEX_OF(change) == 0 ? "before:" : "", change);
-    }
+static void write_path_logs(struct history_printer *writing, const struct doc *item, uint32_t room)
+{
     FOR_EACH (log, GET_LIST(item, Incident.pathLogs)) {
-        if (GET_COUNT(log, IncidentLog.lines) > 0) {
+        if (GET_COUNT(log, IncidentLog.lines) > 0 && room > 1) {
             add_line(writing, "log:",
                 text_format(writing->tree.arena,
                     "pod/%.*s -n %.*s:", TEXT_OF(GET_TEXT(log, IncidentLog.pod)),
                     TEXT_OF(GET_TEXT(log, IncidentLog.namespace))));
-            write_log(writing, "", log);
+            room -= 1 + write_log(writing, "", log, room - 1);
         }
-    }
-    for (uint32_t i = 0; i < tree_count(gaps) && gaps->elements[i].type == DOC_STRING; i++) {
-        add_line(writing, "note:",
-            text_format(
-                writing->tree.arena, "not examined: %.*s", TEXT_OF(doc_bytes(&gaps->elements[i]))));
     }
 }
 
-static void write_affected(struct history_printer *writing, const struct doc *item)
+/* One line that explains the mark in the list, and says what was not examined; or empty. */
+static struct bytes describe_gaps(struct history_printer *writing, const struct doc *item)
+{
+    struct bytes text = bytes_of_string("");
+
+    FOR_EACH (change, GET_LIST(item, Incident.recentChanges)) {
+        if (GET_BOOL(change, IncidentChange.onPath)) {
+            text = bytes_of_string("* marks what it uses or calls");
+        }
+    }
+    FOR_EACH (gap, GET_LIST(item, Incident.notExamined)) {
+        text = text_format(writing->tree.arena, "%.*s%s%s%.*s", TEXT_OF(text),
+            text.size > 0 ? "; " : "", INDEX_OF(gap) == 0 ? "not examined: " : "",
+            TEXT_OF(doc_bytes(gap)));
+    }
+    return text;
+}
+
+static void write_affected(struct history_printer *writing, const struct doc *item, uint32_t room)
 {
     struct arena *arena = writing->tree.arena;
     const struct doc *affected = GET(item, Incident.affected);
+    const uint32_t shown = tree_count(affected) <= room ? tree_count(affected) : room - 1;
 
-    for (uint32_t i = 0; i < tree_count(affected) && i < AFFECTED_MAX; i++) {
+    for (uint32_t i = 0; i < shown; i++) {
         const struct doc *entry = &affected->elements[i],
                          *through = GET(entry, IncidentSymptom.through);
 
@@ -358,38 +376,71 @@ static void write_affected(struct history_printer *writing, const struct doc *it
                 TEXT_OF(through != NULL ? name_of(writing, item, through) : bytes_of_string("")),
                 HAS(entry, IncidentSymptom.end) && !HAS(item, Incident.end) ? " (ended)" : ""));
     }
-    if (tree_count(affected) > AFFECTED_MAX) {
+    if (tree_count(affected) > shown) {
         add_line(writing, "",
-            text_format(arena, "and %u more, which -o json lists", affected->count - AFFECTED_MAX));
+            text_format(arena, "and %u more, which -o json lists", affected->count - shown));
     }
 }
 
-static void write_incident(
+/* Print the lines about the symptom, and return their number. */
+static uint32_t write_symptom(
     struct history_printer *writing, const struct doc *item, const struct doc *answer)
 {
     const struct doc *through = GET(item, Incident.through), *root = GET(item, Incident.root);
+    const struct bytes none = {0};
+    const struct {
+        const char *label;
+        struct bytes text;
+    } rows[] = {{"id:", GET_TEXT(item, Incident.id)},
+        {"symptom:", GET_TEXT(item, Incident.message)},
+        {"through:", through != NULL ? name_of(writing, item, through) : none},
+        {"root:",
+            root != NULL && !doc_is_equal(root, through) ? name_of(writing, item, root) : none},
+        {"probe:", GET_TEXT(item, Incident.probe)}};
+    uint32_t count = 1;
 
     add_wrapped(writing, bytes_of_string(""),
         text_format(writing->tree.arena, "%.*s  %.*s  %.*s",
             TEXT_OF(history_command_name(writing, GET(item, Incident.workload))),
             TEXT_OF(GET_TEXT(item, Incident.symptom)), TEXT_OF(period_of(writing, item, answer))),
         WORD_WRAP_TEXT);
-    if (GET_TEXT(item, Incident.id).size > 0) {
-        add_line(writing, "id:", GET_TEXT(item, Incident.id));
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct bytes rest = rows[i].text, line;
+
+        if (rest.size > 0 && text_next(&rest, '\n', &line)) {
+            add_line(writing, rows[i].label, line);
+            count++;
+        }
     }
-    if (GET_TEXT(item, Incident.message).size > 0) {
-        add_line(writing, "symptom:", GET_TEXT(item, Incident.message));
+    return count;
+}
+
+/* Without a cause, the logs get the lines that the rest leaves over. */
+static void write_incident(
+    struct history_printer *writing, const struct doc *item, const struct doc *answer)
+{
+    const bool is_mirror = GET_BOOL(answer, IncidentsResult.mirror);
+    const bool has_cause = HAS(item, Incident.cause);
+    const struct bytes gaps = describe_gaps(writing, item);
+    const uint32_t affected = has_cause ? AFFECTED_MAX + 1 : 2;
+    const uint32_t used =
+        write_symptom(writing, item, answer) + 1 + GET_COUNT(item, Incident.recentChanges) +
+        (gaps.size > 0) +
+        (GET_COUNT(item, Incident.affected) < affected ? GET_COUNT(item, Incident.affected)
+                                                       : affected);
+    uint32_t room = UINT32_MAX;
+
+    if (!has_cause) {
+        room = used < LINES_MAX ? LINES_MAX - used : 1;
     }
-    if (through != NULL) {
-        add_line(writing, "through:", name_of(writing, item, through));
+    room -= write_own_log(writing, item, is_mirror, room);
+    write_cause(writing, item, is_mirror);
+    write_changes(writing, item);
+    write_path_logs(writing, item, room);
+    if (gaps.size > 0) {
+        add_line(writing, "note:", gaps);
     }
-    if (root != NULL && !doc_is_equal(root, through)) {
-        add_line(writing, "root:", name_of(writing, item, root));
-    }
-    write_messages(writing, item, GET_BOOL(answer, IncidentsResult.mirror));
-    write_cause(writing, item, GET_BOOL(answer, IncidentsResult.mirror));
-    write_alternatives(writing, item);
-    write_affected(writing, item);
+    write_affected(writing, item, affected);
 }
 
 static void write_brief(

@@ -66,8 +66,7 @@ static enum err find_incident(struct undoing *undoing)
     const struct arguments *arguments = &undoing->arguments;
     struct doc answer;
 
-    TRY(history_command_query_incidents(
-        arguments, true, &undoing->arena, &answer, &undoing->error));
+    TRY(history_command_query_incidents(arguments, &undoing->arena, &answer, &undoing->error));
     if (GET_BOOL(&answer, IncidentsResult.mirror)) {
         return error_set(&undoing->error, ERR_INVALID,
             "a mirror is read-only: run the undo command with --apply-to KUBECONFIG");

@@ -10,7 +10,6 @@
 #include "base/try.h"
 #include "base/utf8.h"
 #include "cli/output/word_wrap.h"
-#include "history/incidents/evidence/word_set.h"
 #include "schema/history/history_field.h"
 
 enum { LINES = 10, LINES_READ = 200, LINE_SIZE_MAX = 500, LOG_SIZE_MAX = 8 << 20 };
@@ -46,16 +45,19 @@ static enum err read_lines(const struct kubectl_call *call, struct tree *tree,
     const struct doc *log, struct doc *out_lines)
 {
     AUTO(buffer_deinit) struct buffer text = {.size_max = LOG_SIZE_MAX};
-    const struct bytes rest = text_format(tree->arena, "/log?container=%s&tailLines=%d&previous=%s",
-        escape(tree, GET_TEXT(log, IncidentLog.container)), LINES_READ,
-        GET_BOOL(log, IncidentLog.previous) ? "true" : "false");
+    const struct bytes since = GET_TEXT(log, IncidentLog.since);
+    const struct bytes rest =
+        text_format(tree->arena, "/log?container=%s&tailLines=%d&previous=%s%s%s",
+            escape(tree, GET_TEXT(log, IncidentLog.container)), LINES_READ,
+            GET_BOOL(log, IncidentLog.previous) ? "true" : "false",
+            since.size > 0 ? "&sinceTime=" : "", escape(tree, since));
 
     TRY(get(call, path_of(tree, log, rest), &text));
     *out_lines = incident_logs_excerpt(tree, buffer_bytes(&text));
     return ERR_OK;
 }
 
-/* Another cluster can have a pod of the same name, whose log would mislead the diagnosis. */
+/* Another cluster can have a pod of the same name, whose log would mislead the reader. */
 static enum err check_source(const struct kubectl_call *mirror, const struct kubectl_call *source,
     struct tree *tree, const struct doc *log)
 {
@@ -79,93 +81,55 @@ static enum err check_source(const struct kubectl_call *mirror, const struct kub
     return ERR_CONFLICT;
 }
 
+struct reader {
+    struct kubectl_call call;
+    const struct kubectl_call *source;
+    struct tree *tree;
+    uint32_t count;
+    enum err err; /* Of the last read. */
+};
+
+static void attach(struct reader *reader, struct doc *log)
+{
+    struct doc lines;
+
+    if (log == NULL || reader->count++ >= INCIDENT_LOGS_MAX) {
+        return;
+    }
+    if (reader->err != ERR_UNAVAILABLE) { /* Do not wait for the same server again. */
+        reader->err = reader->source != NULL
+                          ? check_source(&reader->call, reader->source, reader->tree, log)
+                          : ERR_OK;
+    }
+    if (reader->err == ERR_OK) {
+        reader->err = read_lines(
+            reader->source != NULL ? reader->source : &reader->call, reader->tree, log, &lines);
+    }
+    if (reader->err == ERR_OK) {
+        SET_FIELD(reader->tree, log, IncidentLog.lines, lines);
+    } else {
+        SET_FIELD(reader->tree, log, IncidentLog.unreadable, doc_bool(true));
+    }
+}
+
 /* The failing containers come first. */
-static struct doc list_logs(struct tree *tree, const struct doc *answer)
+void incident_logs_attach(struct kubectl_call call, const struct kubectl_call *source,
+    struct tree *tree, struct doc *answer)
 {
-    struct doc logs = doc_array();
-
-    FOR_EACH (item, GET_LIST(answer, IncidentsResult.items)) {
-        if (HAS(item, Incident.log)) {
-            tree_append(tree, &logs, *GET(item, Incident.log));
-        }
-    }
-    FOR_EACH (item, GET_LIST(answer, IncidentsResult.items)) {
-        FOR_EACH (log, GET_LIST(item, Incident.pathLogs)) {
-            tree_append(tree, &logs, *log);
-        }
-    }
-    return logs;
-}
-
-struct doc incident_logs_read(struct kubectl_call call, const struct kubectl_call *source,
-    struct tree *tree, const struct doc *answer)
-{
-    const struct doc wanted = list_logs(tree, answer);
-    struct doc logs = doc_object();
-    enum err err = ERR_OK;
-
-    call.is_quiet = source == NULL;
-    FOR_EACH (log, &wanted) {
-        struct doc lines = doc_null();
-
-        if (logs.count == INCIDENT_LOGS_MAX ||
-            doc_get(&logs, GET_TEXT(log, IncidentLog.key)) != NULL) {
-            continue;
-        }
-        if (err != ERR_UNAVAILABLE) { /* Do not wait for the same server again. */
-            err = source != NULL ? check_source(&call, source, tree, log) : ERR_OK;
-        }
-        if (err == ERR_OK) {
-            err = read_lines(source != NULL ? source : &call, tree, log, &lines);
-        }
-        tree_set_bytes(tree, &logs, GET_TEXT(log, IncidentLog.key), lines);
-    }
-    return logs;
-}
-
-struct bytes incident_logs_encode(const struct doc *logs, struct arena *arena)
-{
-    struct bytes text = bytes_of_string("");
-
-    for (uint32_t i = 0; i < logs->count; i++) {
-        const struct doc *lines = &logs->members[i].value;
-        struct word_set words = {0};
-        struct bytes hashes;
-
-        for (uint32_t j = tree_count(lines); j-- > 0;) { /* The last lines matter most. */
-            word_set_add(&words, doc_bytes(&lines->elements[j]));
-        }
-        hashes = word_set_encode(&words, arena);
-        if (lines->type == DOC_ARRAY) {
-            text = text_format(arena, "%.*s%s%.*s:%.*s", TEXT_OF(text), text.size > 0 ? "," : "",
-                TEXT_OF(doc_key(&logs->members[i])), TEXT_OF(hashes));
-        }
-    }
-    return text;
-}
-
-static void attach(struct tree *tree, const struct doc *logs, struct doc *log)
-{
-    const struct doc *lines = log == NULL ? NULL : doc_get(logs, GET_TEXT(log, IncidentLog.key));
-
-    if (lines != NULL && lines->type == DOC_ARRAY) {
-        SET_FIELD(tree, log, IncidentLog.lines, *lines);
-    } else if (lines != NULL) {
-        SET_FIELD(tree, log, IncidentLog.unreadable, doc_bool(true));
-    }
-}
-
-void incident_logs_attach(struct tree *tree, const struct doc *logs, struct doc *answer)
-{
+    struct reader reader = {.call = call, .source = source, .tree = tree};
     struct doc *items = tree_member(answer, KEY_OF(IncidentsResult.items));
+    const uint32_t count = items != NULL && items->type == DOC_ARRAY ? items->count : 0;
 
-    for (uint32_t i = 0; items != NULL && items->type == DOC_ARRAY && i < items->count; i++) {
+    reader.call.is_quiet = source == NULL;
+    for (uint32_t i = 0; i < count; i++) {
+        attach(&reader, tree_member(&items->elements[i], KEY_OF(Incident.log)));
+    }
+    for (uint32_t i = 0; i < count; i++) {
         struct doc *others = tree_member(&items->elements[i], KEY_OF(Incident.pathLogs));
 
-        attach(tree, logs, tree_member(&items->elements[i], KEY_OF(Incident.log)));
         for (uint32_t j = 0; others != NULL && others->type == DOC_ARRAY && j < others->count;
              j++) {
-            attach(tree, logs, &others->elements[j]);
+            attach(&reader, &others->elements[j]);
         }
     }
 }

@@ -8,12 +8,12 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "history/incidents/symptoms/incidents_paths.h"
-#include "schema/history/history_field.h"
 #include "state/object_peek.h"
 
 enum {
     DEPTH_MAX = 24,
     SAME_TIME_MS = 5000,
+    CLOCK_MS = 60000,
     DETECTION_MS = 30000, /* Probes may notice a failure this much later than its callers do. */
     RECOVERY_MS = 20000,  /* A running pod recovers within this time after the cause is gone. */
     BACK_OFF_MS = 300000, /* Extra recovery time allowed for a pod in back-off. */
@@ -31,7 +31,7 @@ static struct incident *origin_of(struct incident *incident)
 
 static bool has_cause(const struct incident *origin)
 {
-    return origin->diagnosis->cause.weight != WEIGHT_NONE;
+    return origin->diagnosis->cause.evidence != EVIDENCE_NONE;
 }
 
 /* Diagnose `other` and return its root incident. Returns NULL if that is `own`, to avoid a
@@ -102,28 +102,26 @@ static bool outlasts(
 
 /* -- Callees ----------------------------------------------------------------------------------- */
 
-/* Whether the outage of a callee explains the failure better than the best candidate does. */
+/* Whether the outage of a callee explains the failure, and the workload's own cause does not. */
 static bool prefers_callee(const struct incident_analysis *analysis, const struct incident *callee,
     const struct incident *origin, uint64_t failed_ms)
 {
-    const struct incident_candidate *own = &analysis->candidates[0];
-    const struct incident_candidate *theirs = &origin->diagnosis->cause;
-    enum incident_weight weight = incidents_best(analysis);
+    const struct incident_cause *own = &analysis->cause, *theirs = &origin->diagnosis->cause;
 
     /* The workloads call each other, so blame the one that failed first. */
     if (!origin->diagnosis->is_done) {
-        return weight <= WEIGHT_RELATED &&
+        return own->evidence == EVIDENCE_NONE &&
                origin->start.revision < analysis->incident->start.revision;
     }
     if (has_cause(origin) && theirs->time_ms > failed_ms + SAME_TIME_MS) {
         return false;
     }
-    if (weight <= WEIGHT_RELATED || own->revision == theirs->revision) {
+    if (own->evidence == EVIDENCE_NONE || own->revision == theirs->revision) {
         return true;
     }
-    /* The callee has recovered and the caller has not, or the symptom points to the own change. */
+    /* The callee has recovered and the caller has not, or a pod has worked without the callee. */
     if ((callee->end.revision != 0 && analysis->incident->end.revision == 0) ||
-        weight >= WEIGHT_SPECIFIC || callee->start.time_ms + BACK_OFF_MS < own->time_ms) {
+        own->evidence == EVIDENCE_EVALUATED || callee->start.time_ms + BACK_OFF_MS < own->time_ms) {
         return false;
     }
     return has_cause(origin) || callee->start.time_ms <= failed_ms + SAME_TIME_MS;
@@ -139,7 +137,7 @@ static struct incident *find_callee(
     uint64_t failed_ms = has_worked ? analysis->failed_ms : analysis->incident->onset.time_ms;
     struct incident *unexplained = NULL;
 
-    for (uint32_t i = 0; i < analysis->callees.count; i++) {
+    for (uint32_t i = 1; i < analysis->callees.count; i++) {
         const struct doc_member *member = &analysis->callees.members[i];
         struct incident *callee = find_overlap(search, doc_key(member), own);
         bool has_ready_pod = member->value.type == DOC_BOOL && member->value.boolean;
@@ -151,7 +149,7 @@ static struct incident *find_callee(
             (analysis->report.symptom != SYMPTOM_CREATE_FAILED &&
                 analysis->baseline.started_ms > callee->start.time_ms + DETECTION_MS) ||
             (has_worked && failed_ms > callee->start.time_ms + BACK_OFF_MS) ||
-            (has_ready_pod && (incidents_best(analysis) > WEIGHT_RELATED ||
+            (has_ready_pod && (analysis->cause.evidence != EVIDENCE_NONE ||
                                   callee->report.symptom < SYMPTOM_CRASH_LOOP))) {
             continue;
         }
@@ -173,13 +171,13 @@ static struct incident *find_callee(
 
 /* -- Earlier failures -------------------------------------------------------------------------- */
 
-/* Whether `own` merely continues the workload's `earlier` incident. If so, the best candidate came
- * after the failure and is not its cause. */
+/* Whether `own` merely continues the workload's `earlier` incident. If so, the change that its
+ * pods differ in came after the failure. */
 static bool continues(
     struct incident_analysis *analysis, const struct incident *own, struct incident *earlier)
 {
-    const struct incident_candidate *best =
-        incidents_best(analysis) > WEIGHT_RELATED ? &analysis->candidates[0] : NULL;
+    const struct incident_cause *best =
+        analysis->cause.evidence != EVIDENCE_NONE ? &analysis->cause : NULL;
     const struct incident *origin = best != NULL && best->revision <= earlier->onset.revision
                                         ? NULL
                                         : follow(analysis, own, earlier);
@@ -217,7 +215,7 @@ static struct incident *find_earlier(struct incident_analysis *analysis, const s
     const bool is_running = incidents_is_running(analysis);
     uint32_t tries = 0;
 
-    if (incidents_best(analysis) == WEIGHT_CERTAIN) {
+    if (analysis->cause.evidence == EVIDENCE_EVALUATED) {
         return NULL;
     }
     for (struct incident *other = incidents_of(search, own->workload); other != NULL;
@@ -241,199 +239,169 @@ static struct incident *find_earlier(struct incident_analysis *analysis, const s
     return NULL;
 }
 
-/* -- Workloads --------------------------------------------------------------------------------- */
+/* -- The rules --------------------------------------------------------------------------------- */
 
-static void examine(struct incident_analysis *analysis)
+/* A second analysis only checks. The pods failed before any later edit, so they compare with none.
+ */
+static void find_cause(struct incident_analysis *analysis)
 {
-    enum symptom symptom;
-
-    incidents_gather(analysis);
-    symptom = analysis->report.symptom;
-    if (analysis->state == NULL) {
-        return;
+    incidents_find_evaluated(analysis);
+    if (analysis->cause.evidence == EVIDENCE_NONE && !analysis->is_repeated) {
+        incidents_find_recorded(analysis);
     }
-    incidents_read_messages(analysis);
-    incidents_examine_template(analysis);
-    if (symptom == SYMPTOM_CREATE_FAILED) {
-        incidents_examine_admission(analysis);
-    } else {
-        incidents_examine_config(analysis);
-        incidents_examine_mutation(analysis);
-    }
-    if (symptom == SYMPTOM_UNAVAILABLE || symptom == SYMPTOM_ROLLOUT_STUCK ||
-        symptom == SYMPTOM_UNSCHEDULABLE) {
-        incidents_examine_nodes(analysis);
-    }
-    if (analysis->failed_node.size == 0 && incidents_is_running(analysis)) {
-        incidents_examine_rbac(analysis);
-        incidents_examine_callees(analysis);
-        incidents_examine_break(analysis);
-    }
-    if ((symptom == SYMPTOM_UNSCHEDULABLE || symptom == SYMPTOM_CREATE_FAILED) &&
-        analysis->failed_node.size == 0 && incidents_best(analysis) < WEIGHT_SPECIFIC) {
-        incidents_examine_capacity(analysis);
+    if (analysis->cause.evidence == EVIDENCE_NONE && !analysis->is_repeated) {
+        incidents_find_compared(analysis);
     }
 }
 
-/* Whether the cause, although it was undone, can still explain the failure: the workload has had
- * too little time to recover, or the pod has kept the value that it started with. */
-static bool lingers(
-    const struct incident_analysis *analysis, const struct incident_candidate *cause)
+/* Returns the incident that explains `own`, or NULL. `out_has_recovered` is as for find_callee().
+ */
+static struct incident *examine_workload(
+    struct incident_analysis *analysis, const struct incident *own, bool *out_has_recovered)
+{
+    struct incident *through;
+
+    incidents_gather(analysis);
+    if (analysis->state == NULL) {
+        return NULL;
+    }
+    incidents_read_messages(analysis);
+    incidents_find_path(analysis);
+    /* No change is to blame for the state of a pod whose node has failed. */
+    if (analysis->failed_node.size == 0 || analysis->pod == NULL ||
+        !bytes_are_equal(
+            object_peek_text(analysis->pod, "spec", "nodeName"), analysis->failed_node)) {
+        find_cause(analysis);
+    }
+    through = find_callee(analysis, own, out_has_recovered);
+    return through != NULL || analysis->is_repeated ? through : find_earlier(analysis, own);
+}
+
+static struct incident *examine_service(
+    struct incident_analysis *analysis, struct incident *own, bool *out_has_recovered)
 {
     struct incident_search *search = analysis->search;
-    const bool is_loaded = cause->needs_restart || cause->reader.size > 0;
+    AUTO(object_release)
+    struct object *service = incidents_get(search, own->workload, analysis->horizon);
+    bool has_failed;
+    const struct bytes workload = incidents_find_backend(analysis, &has_failed);
+    struct incident *behind = find_overlap(search, workload, own);
+    const struct incident *origin;
+
+    if (own->is_dropped && workload.size == 0) {
+        return NULL;
+    }
+    behind =
+        behind != NULL || workload.size == 0 ? behind : incidents_find_stall(search, workload, own);
+    *out_has_recovered = behind != NULL && outlasts(search, own, behind);
+    origin = *out_has_recovered ? NULL : follow(analysis, own, behind);
+    if (origin == NULL || !has_failed || analysis->is_repeated) {
+        analysis->holder_created = service != NULL ? object_created_revision(service) : 0;
+        incidents_find_path(analysis);
+        find_cause(analysis);
+    }
+    if (workload.size > 0 && incidents_may_read(search, workload, own->onset.revision)) {
+        tree_append(&search->tree, &analysis->calls,
+            incidents_edge(search, own->workload, workload, "selector"));
+    }
+    return origin != NULL && (analysis->cause.evidence == EVIDENCE_NONE ||
+                                 analysis->cause.revision == origin->diagnosis->cause.revision)
+               ? behind
+               : NULL;
+}
+
+/* -- Incidents that outlast their cause -------------------------------------------------------- */
+
+/* Whether the cause, although it was undone, can still explain the failure: the workload has had
+ * too little time to recover, or the pod has kept the value that it started with. */
+static bool lingers(const struct incident_analysis *analysis, const struct incident_cause *cause)
+{
+    struct incident_search *search = analysis->search;
+    const bool is_template = bytes_are_equal(cause->key, analysis->holder);
 
     if (incidents_is_in_effect(search, cause,
-            incidents_revision_at(search, search->request->to.time_ms - INCIDENTS_STARTUP_MS))) {
+            incidents_revision_at(search, analysis->seen.time_ms - INCIDENTS_STARTUP_MS))) {
         return true;
     }
-    return analysis->pod != NULL && (is_loaded || bytes_are_equal(cause->key, analysis->holder)) &&
+    return analysis->pod != NULL && (is_template || cause->evidence == EVIDENCE_COMPARED) &&
            incidents_is_in_effect(search, cause,
-               is_loaded && analysis->started_ms != 0
+               !is_template && analysis->started_ms != 0
                    ? incidents_revision_at(search, analysis->started_ms)
                    : object_created_revision(analysis->pod));
 }
 
-/* The first cause was reverted but the incident continues, so search for a second cause up to the
- * present. */
+/* The last time at which the incident would no longer show if its cause were gone. */
+static struct incident_time find_late(struct incident_search *search, const struct incident *own)
+{
+    const uint64_t last_ms = incidents_last(search, own).time_ms;
+    const uint64_t time_ms = last_ms - recovery_ms(own, (last_ms - own->onset.time_ms) / 2);
+
+    return (struct incident_time){incidents_revision_at(search, time_ms), time_ms};
+}
+
+/* What explained the incident is gone, but the incident went on. Look for a second cause. */
 static void diagnose_again(struct incident_search *search, struct incident *incident)
 {
     struct incident_diagnosis *diagnosis = incident->diagnosis;
-    struct incident present = {.key = incident->workload,
+    const bool is_service = incident->report.symptom == SYMPTOM_NO_ENDPOINTS;
+    struct incident later = {.key = is_service ? incident->key : incident->workload,
         .workload = incident->workload,
         .report = incident->template.size == 0
                       ? incident->report
                       : (struct symptom_report){.symptom = SYMPTOM_UNAVAILABLE},
         .start = incident->start,
-        .onset = incidents_last(search, incident)};
-    AUTO(incidents_end) struct incident_analysis analysis = incidents_begin(search, &present);
+        .end = incident->end,
+        .onset = incident->end.revision == 0 ? incidents_last(search, incident)
+                                             : find_late(search, incident),
+        .previous = incident->previous};
+    AUTO(incidents_end) struct incident_analysis analysis = incidents_begin(search, &later);
     bool has_recovered = false;
 
     analysis.is_repeated = true;
-    examine(&analysis);
-    diagnosis->through = find_callee(&analysis, incident, &has_recovered);
-    incidents_judge_comparison(&analysis);
-    /* Pods failed before a later change too, so a comparison counts only if they had another cause.
-     */
-    if (incidents_best(&analysis) > WEIGHT_RELATED &&
-        (has_cause(incident) || incidents_best(&analysis) > WEIGHT_PLAUSIBLE ||
-            analysis.candidates[0].revision <= incident->onset.revision) &&
-        (analysis.candidates[0].evidence == EVIDENCE_EVALUATED ||
-            incidents_is_in_effect(search, &analysis.candidates[0], present.onset.revision))) {
+    diagnosis->through = is_service ? examine_service(&analysis, incident, &has_recovered)
+                                    : examine_workload(&analysis, incident, &has_recovered);
+    if (analysis.cause.evidence != EVIDENCE_NONE ||
+        (has_cause(incident) && !lingers(&analysis, &diagnosis->cause))) {
         incidents_conclude(&analysis, diagnosis);
-    } else if (has_cause(incident) && !lingers(&analysis, &diagnosis->cause)) {
-        analysis.count = incidents_best(&analysis) > WEIGHT_RELATED ? 0 : analysis.count;
-        incidents_conclude(&analysis, diagnosis);
-    } else if (diagnosis->cause.item.type == DOC_OBJECT) {
-        SET_FIELD(&search->tree, &diagnosis->finding, Incident.confidence, doc_text("possible"));
     }
 }
 
-static bool has_outlived_cause(struct incident_search *search, const struct incident *incident)
-{
-    uint64_t now_ms = search->request->to.time_ms;
-    uint64_t lag_ms = recovery_ms(incident, (now_ms - incident->onset.time_ms) / 2);
-
-    return !incidents_is_in_effect(
-        search, &incident->diagnosis->cause, incidents_revision_at(search, now_ms - lag_ms));
-}
-
-static void diagnose_workload(struct incident_search *search, struct incident *incident)
+static void diagnose_status(struct incident_search *search, struct incident *incident)
 {
     AUTO(incidents_end) struct incident_analysis analysis = incidents_begin(search, incident);
     struct incident_diagnosis *diagnosis = incident->diagnosis;
     bool has_recovered = false;
+    struct incident_time late;
 
-    examine(&analysis);
+    diagnosis->through = incident->report.symptom == SYMPTOM_NO_ENDPOINTS
+                             ? examine_service(&analysis, incident, &has_recovered)
+                             : examine_workload(&analysis, incident, &has_recovered);
     diagnosis->has_failed = incident->template.size > 0 ||
                             (analysis.failed_node.size == 0 && analysis.failed_ms != 0 &&
                                 analysis.failed_ms <= incident->onset.time_ms &&
                                 !object_peek_has(analysis.pod, "metadata", "deletionTimestamp"));
-    diagnosis->through = find_callee(&analysis, incident, &has_recovered);
-    if (diagnosis->through == NULL) {
-        diagnosis->through = find_earlier(&analysis, incident);
-    }
-    if (diagnosis->through == NULL && analysis.state != NULL &&
-        analysis.report.symptom == SYMPTOM_UNAVAILABLE &&
-        incidents_best(&analysis) <= WEIGHT_RELATED) {
-        incidents_examine_evictions(&analysis);
-    }
-    if (diagnosis->through == NULL && analysis.state != NULL && analysis.failed_node.size == 0 &&
-        incidents_best(&analysis) < WEIGHT_SPECIFIC) {
-        incidents_examine_nearby(&analysis);
-    }
-    incidents_judge_comparison(&analysis);
-    if (diagnosis->through == NULL && incident->end.revision != 0 &&
-        incidents_is_running(&analysis)) {
-        incidents_judge_recovery(&analysis);
-    }
     incidents_conclude(&analysis, diagnosis);
-    if (analysis.failed_node.size > 0 && incident->end.revision == 0) {
-        has_recovered |= incidents_node_is_back(
-            &analysis, incidents_revision_at(search, search->request->to.time_ms - RECOVERY_MS));
+    if (diagnosis->through != NULL || incident->report.symptom == SYMPTOM_JOB_FAILED) {
+        return;
     }
-    if (diagnosis->through == NULL && incident->end.revision == 0 &&
-        incident->report.symptom != SYMPTOM_JOB_FAILED &&
-        (has_cause(incident) ? has_outlived_cause(search, incident) : has_recovered)) {
+    late = find_late(search, incident);
+    has_recovered |= incidents_node_is_back(&analysis, late.revision);
+    if (late.revision > incident->onset.revision &&
+        (has_cause(incident) ? !incidents_is_in_effect(search, &diagnosis->cause, late.revision)
+                             : has_recovered)) {
         diagnose_again(search, incident);
     }
 }
 
-/* -- Services ---------------------------------------------------------------------------------- */
-
-static bool prefers_workload(struct incident_analysis *analysis, const struct incident *origin)
-{
-    const struct incident *own = analysis->incident;
-
-    if (incidents_best(analysis) < WEIGHT_SPECIFIC) {
-        return analysis->count == 0 || has_cause(origin) || own->end.revision == 0 ||
-               !origin->is_dropped;
-    }
-    return has_cause(origin) &&
-           (origin->diagnosis->cause.revision == analysis->candidates[0].revision ||
-               ((own->end.revision == 0 || !origin->is_dropped) &&
-                   !incidents_is_in_effect(analysis->search, &analysis->candidates[0],
-                       incidents_last(analysis->search, own).revision)));
-}
-
-static void diagnose_service(struct incident_search *search, struct incident *incident)
-{
-    AUTO(incidents_end) struct incident_analysis analysis = incidents_begin(search, incident);
-    struct bytes workload = incidents_examine_service(&analysis);
-    struct incident *found = find_overlap(search, workload, incident);
-    struct incident *behind = found != NULL || workload.size == 0
-                                  ? found
-                                  : incidents_find_stall(search, workload, incident);
-    bool is_outlasted = behind != NULL && outlasts(search, incident, behind);
-    const struct incident *origin = is_outlasted ? NULL : follow(&analysis, incident, behind);
-
-    incidents_examine_break(&analysis);
-    if (origin != NULL && prefers_workload(&analysis, origin)) {
-        incident->diagnosis->through = behind;
-    } else if (is_outlasted && incidents_best(&analysis) < WEIGHT_SPECIFIC) {
-        /* The pods recovered but the Service did not, so it may have changed while they were
-         * down. */
-        analysis.horizon = behind->end.revision;
-        analysis.is_repeated = true;
-        (void)incidents_examine_service(&analysis);
-    }
-    if (workload.size > 0 && incidents_may_read(search, workload, incident->onset.revision)) {
-        tree_append(&search->tree, &analysis.calls,
-            incidents_edge(search, incident->workload, workload, "selector"));
-    }
-    incidents_conclude(&analysis, incident->diagnosis);
-}
-
 /* -- Failures that no status shows ------------------------------------------------------------- */
 
-/* An incident on the path that began about when the user's symptom did, and is explained, unless
- * nothing has changed along the path; or NULL. */
+/* An incident on the path that began about when the user's symptom did; or NULL. One that nothing
+ * explains would only hide the changes along the rest of the path. */
 static struct incident *find_visible(struct incident_analysis *analysis)
 {
     const struct incident *own = analysis->incident;
 
-    for (uint32_t i = 0; incidents_best(analysis) < WEIGHT_SPECIFIC && i < analysis->callees.count;
-         i++) {
+    for (uint32_t i = 0; i < analysis->callees.count; i++) {
         struct incident *other =
             find_overlap(analysis->search, doc_key(&analysis->callees.members[i]), own);
         const struct incident *origin =
@@ -443,23 +411,47 @@ static struct incident *find_visible(struct incident_analysis *analysis)
                 ? follow(analysis, own, other)
                 : NULL;
 
-        if (origin != NULL &&
-            (has_cause(origin) || origin->diagnosis->has_other_reason || analysis->count == 0)) {
+        if (origin != NULL && (has_cause(origin) || origin->diagnosis->has_other_reason)) {
             return other;
         }
     }
     return NULL;
 }
 
-static void diagnose_path(struct incident_search *search, struct incident *incident)
+/* The reported time may be early, so the state a minute later is checked too. */
+static void diagnose_reported(struct incident_search *search, struct incident *incident)
+{
+    const uint64_t late = incidents_revision_at(search, incident->start.time_ms + CLOCK_MS);
+    struct incident_diagnosis *diagnosis = incident->diagnosis;
+
+    for (uint64_t horizon = incident->onset.revision;; horizon = late) {
+        AUTO(incidents_end) struct incident_analysis analysis = incidents_begin(search, incident);
+
+        analysis.horizon = horizon;
+        incidents_find_path(&analysis);
+        find_cause(&analysis);
+        if (analysis.cause.evidence == EVIDENCE_NONE) {
+            diagnosis->through = find_visible(&analysis);
+        }
+        if (analysis.cause.evidence != EVIDENCE_NONE || diagnosis->through != NULL ||
+            horizon >= late) {
+            incidents_conclude(&analysis, diagnosis);
+            return;
+        }
+    }
+}
+
+/* The search that found the symptom has found its change too. */
+static void diagnose_break(struct incident_search *search, struct incident *incident)
 {
     AUTO(incidents_end) struct incident_analysis analysis = incidents_begin(search, incident);
 
-    if (incident->report.symptom == SYMPTOM_REPORTED) {
-        incidents_examine_reported(&analysis);
-        incident->diagnosis->through = find_visible(&analysis);
+    if (incident->path->key.size == 0) {
+        incidents_find_path(&analysis);
+    } else if (incident->report.symptom == SYMPTOM_BROKEN_PATH) {
+        incidents_find_evaluated(&analysis);
     } else {
-        incidents_examine_break(&analysis);
+        incidents_find_recorded(&analysis);
     }
     incidents_conclude(&analysis, incident->diagnosis);
 }
@@ -474,14 +466,12 @@ struct incident *incidents_diagnose(struct incident_search *search, struct incid
         return NULL;
     }
     search->depth++;
-    if (incident->report.symptom == SYMPTOM_NO_ENDPOINTS) {
-        diagnose_service(search, incident);
-    } else if (incident->report.symptom == SYMPTOM_BROKEN_PATH ||
-               incident->report.symptom == SYMPTOM_EMPTY_VOLUME ||
-               incident->report.symptom == SYMPTOM_REPORTED) {
-        diagnose_path(search, incident);
+    if (incident->report.symptom == SYMPTOM_REPORTED) {
+        diagnose_reported(search, incident);
+    } else if (incident->path != NULL) {
+        diagnose_break(search, incident);
     } else {
-        diagnose_workload(search, incident);
+        diagnose_status(search, incident);
     }
     CHECK(search->depth > 0);
     search->depth--;

@@ -438,7 +438,7 @@ static void add_callees(struct incident_analysis *service, struct object *pod, s
     struct incident_analysis analysis = incidents_begin(search, service->incident);
     struct incident_calls calls;
 
-    incidents_gather_other(&analysis, service, pod, NULL);
+    incidents_gather_other(&analysis, service, pod);
     incidents_find_calls(&analysis, &calls);
     for (uint32_t i = 0; i < calls.count; i++) {
         if (!serves(&analysis, calls.items[i].service)) {
@@ -597,6 +597,15 @@ bool incidents_has_caller(
         is_called = callees.type == DOC_NULL || tree_has(&callees, &key);
     }
     return is_called || is_named_elsewhere(search, incidents_parts(subject.key));
+}
+
+struct bytes incidents_name(struct incident_search *search, struct bytes key)
+{
+    const struct doc object = query_object(search->query, &search->tree, key);
+
+    return text_format(search->tree.arena, "%.*s/%.*s",
+        TEXT_OF(GET_TEXT(&object, HistoryObject.type)),
+        TEXT_OF(GET_TEXT(&object, HistoryObject.name)));
 }
 
 struct doc incidents_edge(

@@ -9,7 +9,10 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "base/text_match.h"
+#include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "controllers/pod_facts.h"
+#include "history/incidents/reads/node_changes.h"
 #include "schema/field/field.h"
 #include "schema/moment.h"
 #include "state/object_doc.h"
@@ -22,7 +25,8 @@ enum {
     PROOF_MAX_MS = 600000, /* Cap on that minimum: the kubelet's crash back-off reset time. */
     /* If a pod stayed ready this long, the workload was not broken from the start. */
     READY_MS = 15000,
-    APPLY_MS = 2000,   /* The objects of one release are written within this time. */
+    APPLY_MS = 2000, /* The objects of one release are written within this time. */
+    SWEEPS_MAX = 64,
     CHANGES_MAX = 4096 /* Pod changes read in the search for a working pod. */
 };
 
@@ -277,7 +281,6 @@ static void read_failure(struct evidence *evidence)
         return;
     }
     evidence->exit_code = GET_INT(end, ContainerStateTerminated.exitCode);
-    word_set_add(&analysis->words, GET_TEXT(end, ContainerStateTerminated.message));
     started_ms = read_time(end, FIELD(ContainerStateTerminated.startedAt));
     finished_ms = read_time(end, FIELD(ContainerStateTerminated.finishedAt));
     /* A single exit is too little evidence of how long the container takes to fail. */
@@ -292,7 +295,8 @@ static void read_failure(struct evidence *evidence)
     }
 }
 
-uint64_t incidents_find_start(const struct object *pod, struct arena *arena)
+/* When a container of the pod last started; 0: none has. */
+static uint64_t find_start(const struct object *pod, struct arena *arena)
 {
     static const char *const lists[] = {"containerStatuses", "initContainerStatuses"};
     uint64_t latest_ms = 0;
@@ -360,7 +364,7 @@ static void read_spec(struct incident_analysis *analysis, const struct object *w
     analysis->spec = spec != NULL ? *spec : doc_object();
     analysis->labels = labels != NULL ? *labels : doc_object();
     analysis->program = read_program(analysis);
-    analysis->started_ms = incidents_find_start(analysis->pod, &analysis->arena);
+    analysis->started_ms = find_start(analysis->pod, &analysis->arena);
 }
 
 /* -- The baseline ------------------------------------------------------------------------------ */
@@ -407,11 +411,11 @@ static void record_pod(struct incident_analysis *analysis, const struct object *
 
 /* Return whether this version of the pod worked. If it did, and started later than the current
  * baseline pod, make it the baseline. */
-static bool consider(struct evidence *evidence, struct object *pod, uint64_t seen_ms)
+static bool consider(struct evidence *evidence, struct object *pod, struct incident_time seen)
 {
     struct incident_analysis *analysis = evidence->analysis;
     struct incident_baseline *baseline = &analysis->baseline;
-    uint64_t started_ms = proven_since(evidence, pod, seen_ms);
+    uint64_t started_ms = proven_since(evidence, pod, seen.time_ms);
     uint64_t created = object_created_revision(pod);
     struct bytes template;
     bool is_known_template;
@@ -433,6 +437,7 @@ static bool consider(struct evidence *evidence, struct object *pod, uint64_t see
         baseline->created = created;
         baseline->first_created = is_known_template ? baseline->first_created : created;
         baseline->revision = object_revision(pod);
+        baseline->until = lookup_is_finished(pod) ? baseline->revision : seen.revision;
         baseline->template = template;
         object_release(&baseline->pod);
         baseline->pod = object_ref(pod);
@@ -442,7 +447,8 @@ static bool consider(struct evidence *evidence, struct object *pod, uint64_t see
 
 /* Until when the pod's version before the change was true. A busy node may report a container as
  * ready after it has exited. */
-static uint64_t valid_until(struct incident_analysis *analysis, const struct past_change *change)
+static struct incident_time valid_until(
+    struct incident_analysis *analysis, const struct past_change *change)
 {
     const struct doc *status = find_container(analysis, change->after), *end = find_end(status);
     uint64_t started_ms =
@@ -452,10 +458,10 @@ static uint64_t valid_until(struct incident_analysis *analysis, const struct pas
 
     end = end != NULL ? end : GET(status, ContainerStatus.lastState.terminated);
     finished_ms = read_time(end, FIELD(ContainerStateTerminated.finishedAt));
-    return finished_ms > 0 &&
-                   started_ms == read_time(end, FIELD(ContainerStateTerminated.startedAt))
-               ? finished_ms
-               : change->header->time_ms;
+    return (struct incident_time){change->revision,
+        finished_ms > 0 && started_ms == read_time(end, FIELD(ContainerStateTerminated.startedAt))
+            ? finished_ms
+            : change->header->time_ms};
 }
 
 /* Walks back through the failing pod's versions and stops at the last one that worked. */
@@ -532,7 +538,10 @@ static void find_baseline(struct evidence *evidence)
     incidents_pods_init(
         &list, analysis->search, analysis->state, analysis->namespace, analysis->holder);
     while ((pod = next_pod(analysis, &list)) != NULL) {
-        analysis->has_ready_pod |= consider(evidence, pod, unchanged_until(evidence, pod)) &&
+        const struct incident_time until = {
+            analysis->seen.revision, unchanged_until(evidence, pod)};
+
+        analysis->has_ready_pod |= consider(evidence, pod, until) &&
                                    text_is(object_peek_text(pod, "status", "phase"), "Running") &&
                                    !object_peek_has(pod, "metadata", "deletionTimestamp");
     }
@@ -572,11 +581,13 @@ struct incident_analysis incidents_begin(struct incident_search *search, struct 
         .horizon = incident->onset.revision,
         .arena.size_max = INCIDENTS_SCRATCH_MAX,
         .namespace = incidents_parts(incident->key).namespace,
+        .holder = incident->workload,
         .seen = incident->onset,
         .report = incident->report,
         .calls = doc_array(),
         .callees = doc_object(),
         .gaps = doc_array(),
+        .namespaces = doc_array(),
         .nodes = doc_object()};
 }
 
@@ -585,6 +596,7 @@ void incidents_end(struct incident_analysis *analysis)
     view_release(&analysis->state);
     object_release(&analysis->pod);
     object_release(&analysis->baseline.pod);
+    object_map_deinit(&analysis->objects);
     arena_deinit(&analysis->arena);
 }
 
@@ -598,6 +610,28 @@ static void extend_horizon(struct incident_analysis *analysis)
     if (incident->report.symptom == SYMPTOM_UNAVAILABLE && analysis->failed_ms == 0) {
         revision = incidents_revision_at(analysis->search, incident->onset.time_ms + APPLY_MS);
         analysis->horizon = revision > analysis->horizon ? revision : analysis->horizon;
+    }
+}
+
+static void find_failed_node(struct incident_analysis *analysis)
+{
+    struct arena *scratch = &analysis->search->scratch;
+
+    for (uint32_t i = 0; i < analysis->nodes.count; i++) {
+        struct bytes name = doc_key(&analysis->nodes.members[i]);
+        const struct object *node;
+        const struct doc *ready;
+
+        arena_reset(scratch);
+        node = incidents_node(analysis->search, incidents_key(KIND_NODE, name, name, scratch),
+            analysis->seen.revision);
+        ready = symptom_condition(node, "Ready", scratch);
+        if (ready != NULL && !TEXT_IS(ready, NodeCondition.status, "True")) {
+            analysis->failed_node = name;
+            analysis->node_failed_s =
+                (uint64_t)lookup_seconds(GET_TEXT(ready, NodeCondition.lastTransitionTime));
+            return;
+        }
     }
 }
 
@@ -630,39 +664,111 @@ void incidents_gather(struct incident_analysis *analysis)
         read_failure(&evidence);
     }
     read_spec(analysis, workload);
+    /* A pod that is ready at all has got past a pull, or whatever else precedes its start. */
+    if (pod != NULL ? !incidents_is_running(analysis)
+                    : analysis->report.symptom == SYMPTOM_CREATE_FAILED) {
+        evidence.proof_ms = 0;
+    }
     find_baseline(&evidence);
     extend_horizon(analysis);
     if (workload != NULL && analysis->report.symptom == SYMPTOM_UNAVAILABLE &&
         (pod == NULL || object_peek_has(pod, "metadata", "deletionTimestamp"))) {
         find_refusal(analysis, workload);
     }
+    if (analysis->report.symptom == SYMPTOM_UNAVAILABLE ||
+        analysis->report.symptom == SYMPTOM_ROLLOUT_STUCK ||
+        analysis->report.symptom == SYMPTOM_UNSCHEDULABLE) {
+        find_failed_node(analysis);
+    }
 }
 
-void incidents_gather_other(struct incident_analysis *analysis, struct incident_analysis *caller,
-    struct object *object, struct object *former)
+void incidents_gather_other(
+    struct incident_analysis *analysis, struct incident_analysis *caller, struct object *object)
 {
-    struct arena *arena = &analysis->arena;
-
     CHECK(analysis->pod == NULL);
     analysis->caller = caller;
     analysis->holder_created = caller->horizon;
     analysis->pod = object_ref(object);
-    analysis->holder = incidents_workload(object, arena);
+    analysis->holder = incidents_workload(object, &analysis->arena);
     analysis->namespace = incidents_parts(analysis->holder).namespace;
-    analysis->report = (struct symptom_report){.symptom = SYMPTOM_CRASH_LOOP};
+    analysis->report = (struct symptom_report){0};
     analysis->seen = caller->seen;
     analysis->horizon = caller->horizon;
-    analysis->failed_ms = caller->failed_ms;
-    analysis->is_repeated = caller->is_repeated;
     read_spec(analysis, NULL);
-    if (former != NULL) {
-        analysis->baseline = (struct incident_baseline){.is_known = true,
-            .has_same_template = bytes_are_equal(
-                incidents_template(object, arena), incidents_template(former, arena)),
-            .started_ms = incidents_find_start(former, arena),
-            .created = object_created_revision(former),
-            .first_created = object_created_revision(former),
-            .revision = object_revision(former),
-            .pod = object_ref(former)};
+}
+
+bool incidents_node_is_back(struct incident_analysis *analysis, uint64_t revision)
+{
+    struct bytes name = analysis->failed_node;
+    AUTO(object_release) struct object *node = NULL;
+
+    if (name.size > 0 && revision > analysis->seen.revision) {
+        node = incidents_get(
+            analysis->search, incidents_key(KIND_NODE, name, name, &analysis->arena), revision);
     }
+    return text_is(
+        GET_TEXT(symptom_condition(node, "Ready", &analysis->arena), NodeCondition.status), "True");
+}
+
+uint64_t incidents_unproven(const struct incident_analysis *analysis)
+{
+    return analysis->baseline.is_known ? analysis->baseline.created : analysis->holder_created;
+}
+
+uint64_t incidents_healthy_start(const struct incident_analysis *analysis)
+{
+    enum { STARTUP_MS = 2000 };
+    const struct incident_baseline *baseline = &analysis->baseline;
+    struct pod_facts facts;
+    uint64_t time_ms, revision;
+
+    if (!baseline->is_known) {
+        return analysis->holder_created;
+    }
+    pod_facts_read(baseline->pod, &facts);
+    time_ms = facts.ready_since > 0 ? (uint64_t)facts.ready_since * 1000 : baseline->started_ms;
+    revision = incidents_revision_at(analysis->search, time_ms + STARTUP_MS);
+    return revision < baseline->revision ? revision : baseline->revision;
+}
+
+bool incidents_is_waiting(const struct incident_analysis *analysis)
+{
+    enum symptom symptom = analysis->report.symptom;
+
+    return symptom == SYMPTOM_CONFIG_ERROR ||
+           ((symptom == SYMPTOM_UNAVAILABLE || symptom == SYMPTOM_ROLLOUT_STUCK) &&
+               analysis->pod != NULL && analysis->started_ms == 0 &&
+               text_is(object_peek_text(analysis->pod, "status", "phase"), "Pending"));
+}
+
+bool incidents_is_running(const struct incident_analysis *analysis)
+{
+    return analysis->pod != NULL && !incidents_is_waiting(analysis) &&
+           analysis->report.symptom != SYMPTOM_IMAGE_PULL &&
+           analysis->report.symptom != SYMPTOM_UNSCHEDULABLE &&
+           analysis->report.symptom != SYMPTOM_CREATE_FAILED;
+}
+
+void incidents_record_gap(struct incident_analysis *analysis, const char *sentence)
+{
+    struct doc *gaps = analysis->caller != NULL ? &analysis->caller->gaps : &analysis->gaps;
+    const struct doc text = doc_text(sentence);
+
+    if (!tree_has(gaps, &text)) {
+        tree_append(&analysis->search->tree, gaps, text);
+    }
+}
+
+void incidents_record_limit(struct incident_analysis *analysis, const char *sentence)
+{
+    incidents_record_gap(analysis, sentence);
+    (void)incidents_is_at_limit(analysis->search, true, sentence);
+}
+
+bool incidents_may_sweep(struct incident_analysis *analysis)
+{
+    if (analysis->search->sweeps++ >= SWEEPS_MAX) {
+        incidents_record_limit(analysis, "changes of other objects: query this workload by name");
+    }
+    return analysis->search->sweeps <= SWEEPS_MAX;
 }

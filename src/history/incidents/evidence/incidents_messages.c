@@ -1,46 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a failing pod says about its failure: its events, and the log that the client has read. */
-#include "history/incidents/incidents_analysis.h"
+/* What a failing pod says about its failure: its events, and the log that a client can read. */
+#include "history/incidents/result/incidents_result.h"
 
 #include "base/auto.h"
-#include "base/text.h"
-#include "base/text_match.h"
 #include "schema/history/history_field.h"
 #include "state/object_peek.h"
-
-/* Identifies a workload in the parameter "logs". */
-static struct bytes log_key(struct incident_search *search, struct bytes workload)
-{
-    static const uint8_t seed[SIPHASH_KEY_SIZE] = {0};
-
-    return text_format(search->tree.arena, "%llx", (unsigned long long)siphash(seed, workload));
-}
-
-bool incidents_check_logs(struct bytes logs)
-{
-    struct bytes log, key;
-
-    while (text_next(&logs, ',', &log)) {
-        if (!text_contains(log, ":") || !text_next(&log, ':', &key) ||
-            !word_set_add_encoded(&(struct word_set){0}, log)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-void incidents_read_log(struct incident_analysis *analysis, struct bytes workload)
-{
-    struct bytes logs = analysis->search->request->logs, log, key;
-
-    while (text_next(&logs, ',', &log) && text_next(&log, ':', &key)) {
-        if (bytes_are_equal(key, log_key(analysis->search, workload))) {
-            analysis->has_log = word_set_add_encoded(&analysis->words, log);
-            word_set_remove_common(&analysis->words);
-            word_set_remove(&analysis->words, incidents_parts(workload).name);
-        }
-    }
-}
 
 /* Read the pod's newest warning other than a back-off. Its Events are named after it. */
 static void read_warning(struct incident_analysis *analysis)
@@ -71,7 +35,6 @@ static void read_warning(struct incident_analysis *analysis)
             newest = event;
         }
     }
-    word_set_add(&analysis->words, GET_TEXT(&newest, Event.message));
     if (TEXT_IS(&newest, Event.reason, "Unhealthy")) {
         analysis->probe = incidents_copy_text(search, GET_TEXT(&newest, Event.message));
     } else if (TEXT_IS(&newest, Event.reason, "FailedCreatePodSandBox") &&
@@ -83,23 +46,10 @@ static void read_warning(struct incident_analysis *analysis)
 
 void incidents_read_messages(struct incident_analysis *analysis)
 {
-    if (!incidents_is_running(analysis)) {
-        word_set_add(&analysis->words, analysis->report.message);
-    }
     if (analysis->pod != NULL &&
         (incidents_is_running(analysis) || incidents_is_waiting(analysis))) {
         read_warning(analysis);
     }
-    if (analysis->incident->end.revision == 0) {
-        incidents_read_log(analysis, analysis->incident->workload);
-    }
-    if (incidents_is_running(analysis)) { /* A termination message can be the end of the log. */
-        word_set_keep_errors(&analysis->words);
-    }
-    word_set_remove_common(&analysis->words);
-    word_set_remove(&analysis->words, analysis->namespace);
-    word_set_remove(&analysis->words, analysis->report.container);
-    word_set_remove(&analysis->words, incidents_parts(analysis->holder).name);
 }
 
 /* The status of the first container that has run, and is not completed; or NULL. It is ready only
@@ -126,7 +76,7 @@ static const struct doc *find_container(
 
 /* `symptom` is SYMPTOM_NONE for a workload that is only on the path. */
 static struct doc describe_log(
-    struct incident_search *search, struct bytes workload, enum symptom symptom)
+    struct incident_search *search, struct bytes workload, enum symptom symptom, uint64_t start_ms)
 {
     struct tree *tree = &search->tree;
     struct bytes namespace = incidents_parts(workload).namespace;
@@ -152,7 +102,6 @@ static struct doc describe_log(
             status = find_container(pod, symptom == SYMPTOM_NONE, &search->scratch);
         }
         if (status != NULL) {
-            SET_TEXT(tree, &log, IncidentLog.key, log_key(search, workload));
             SET_TEXT(tree, &log, IncidentLog.namespace, namespace);
             SET_FIELD(tree, &log, IncidentLog.pod, tree_copy_text(tree, incidents_parts(key).name));
             SET_FIELD(tree, &log, IncidentLog.container,
@@ -162,13 +111,20 @@ static struct doc describe_log(
                          HAS(status, ContainerStatus.state.running) &&
                          HAS(status, ContainerStatus.lastState.terminated)));
         }
+        /* The last lines of a run that has ended are its failure, which precedes the symptom. */
+        if (HAS(status, ContainerStatus.state.running) && !GET_BOOL(&log, IncidentLog.previous)) {
+            const struct doc start = incidents_describe_time(tree, 0, start_ms);
+
+            SET_TEXT(tree, &log, IncidentLog.since, GET_TEXT(&start, HistoryPoint.time));
+        }
     }
     return log;
 }
 
 struct doc incidents_describe_log(struct incident_search *search, const struct incident *incident)
 {
-    return describe_log(search, incident->workload, incident->report.symptom);
+    return describe_log(
+        search, incident->workload, incident->report.symptom, incident->start.time_ms);
 }
 
 struct doc incidents_describe_path_logs(
@@ -180,9 +136,11 @@ struct doc incidents_describe_path_logs(
 
     for (uint32_t i = 0; i < tree_count(path) && logs.count < LOGS_MAX; i++) {
         const struct bytes key = doc_key(&path->members[i]);
-        const struct doc log = incidents_has_pods(incidents_kind(key))
-                                   ? describe_log(search, key, SYMPTOM_NONE)
-                                   : doc_object();
+        const struct doc log =
+            incidents_has_pods(incidents_kind(key)) &&
+                    (i > 0 || incident->report.symptom == SYMPTOM_REPORTED)
+                ? describe_log(search, key, SYMPTOM_NONE, incident->start.time_ms)
+                : doc_object();
 
         if (log.count > 0) {
             tree_append(&search->tree, &logs, log);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the ConfigMaps and Secrets that a pod's failing container uses. */
+#include "base/text.h"
 #include "history/incidents/incidents_analysis.h"
 #include "schema/field/field.h"
 #include "schema/pod/pod_references.h"
@@ -57,4 +58,33 @@ bool incidents_find_references(struct incident_references *references)
         }
     }
     return !references->has_more;
+}
+
+/* Extract the key from a path such as data.colour or data["app.conf"]; empty for other fields. */
+static struct bytes data_key(struct bytes path)
+{
+    size_t at = path.size;
+
+    if (text_begins(path, "data")) {
+        at = strlen("data");
+    } else if (text_begins(path, "binaryData")) {
+        at = strlen("binaryData");
+    }
+    while (at < path.size && strchr(".[\"", path.base[at]) != NULL) {
+        at++;
+    }
+    while (path.size > at && strchr("]\"", path.base[path.size - 1]) != NULL) {
+        path.size--;
+    }
+    return bytes_of(path.base + at, path.size - at);
+}
+
+bool incidents_uses_key(const struct incident_reference *reference, struct bytes path)
+{
+    struct bytes key = data_key(path), wanted = reference->key;
+
+    while (wanted.size > 0 && wanted.base[0] == '.') {
+        wanted = bytes_of(wanted.base + 1, wanted.size - 1);
+    }
+    return key.size > 0 && (reference->key.size == 0 || bytes_are_equal(key, wanted));
 }

@@ -371,6 +371,14 @@ struct object *incidents_next(struct incident_cursor *cursor)
                : NULL;
 }
 
+uint64_t incidents_count(const struct object_map *map, enum builtin kind, struct bytes namespace)
+{
+    const struct object_key_range range = incidents_range(kind, namespace);
+
+    return object_map_rank(map, object_key_bytes_of(&range.end)) -
+           object_map_rank(map, object_key_bytes_of(&range.begin));
+}
+
 struct service_path_namespace incidents_network_of(
     const struct object_map *objects, struct bytes name, struct tree *tree)
 {

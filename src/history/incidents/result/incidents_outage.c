@@ -241,10 +241,7 @@ static struct doc describe_members(
         struct doc entry = doc_object();
 
         if (incident->end.revision == 0) {
-            const struct incident_candidate *own = &incident->diagnosis->cause;
-
-            tree_set_bytes(tree, &failing, incident->workload,
-                own->weight > WEIGHT_RELATED ? doc_string(own->key) : doc_null());
+            tree_set_bytes(tree, &failing, incident->workload, doc_null());
         }
         end = incident->end.revision > end.revision ? incident->end : end;
         if (incident != root &&
@@ -333,7 +330,7 @@ static bool has_id(const struct doc *item, struct bytes id)
 
 /* `has_many`: more than EXPANDED_MAX outages are ongoing. */
 static bool is_expanded(struct incident_search *search, const struct doc *item,
-    const struct incident_candidate *cause, bool has_many)
+    const struct incident_cause *cause, bool has_many)
 {
     if (!search->request->is_brief || has_id(item, search->request->expanded)) {
         return true;
@@ -377,16 +374,13 @@ static struct doc describe(
     } else if (diagnosis->cause.item.type == DOC_OBJECT) {
         search->has_ongoing_cause |= failing.count > 0;
         incidents_offer_undo(search, origin, &item);
-    } else if (diagnosis->cause.weight == WEIGHT_NONE) {
-        set_list(
-            tree, &item, KEY_OF(Incident.recentChanges), incidents_recent_changes(search, origin));
     }
     if (failing.count > 0 && origin->report.symptom != SYMPTOM_NO_ENDPOINTS &&
         origin->report.symptom != SYMPTOM_REPORTED) {
         set_list(tree, &item, KEY_OF(Incident.log), incidents_describe_log(search, origin));
     }
-    if (failing.count > 0 &&
-        (diagnosis->cause.weight == WEIGHT_NONE || origin->report.symptom == SYMPTOM_REPORTED)) {
+    if (failing.count > 0 && (diagnosis->cause.evidence == EVIDENCE_NONE ||
+                                 origin->report.symptom == SYMPTOM_REPORTED)) {
         set_list(
             tree, &item, KEY_OF(Incident.pathLogs), incidents_describe_path_logs(search, origin));
     }

@@ -10,12 +10,8 @@
 /* incidents_diagnose.c: returns the incident at the end of the chain of `through`; NULL: error. */
 struct incident *incidents_diagnose(struct incident_search *search, struct incident *incident);
 
-/* incidents_finding.c: set the diagnosis from the candidates. */
+/* incidents_finding.c: set the diagnosis from the analysis. */
 void incidents_conclude(struct incident_analysis *analysis, struct incident_diagnosis *diagnosis);
-
-/* incidents_release.c: the changes just before an incident. */
-struct doc incidents_recent_changes(
-    struct incident_search *search, const struct incident *incident);
 
 /* incidents_undo.c: set "cause", with the command that undoes it, and "release". */
 void incidents_offer_undo(

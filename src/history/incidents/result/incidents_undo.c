@@ -19,7 +19,7 @@ static struct bytes format_object(struct tree *tree, const struct doc *object)
 }
 
 static struct doc describe_undo(
-    struct tree *tree, const struct incident_candidate *cause, const struct release *release)
+    struct tree *tree, const struct incident_cause *cause, const struct release *release)
 {
     struct doc object = tree_shallow(tree, GET(&cause->item, IncidentCause.object));
     struct doc undo = doc_object(), request = doc_object(), objects = doc_array(), command;
@@ -52,7 +52,7 @@ static struct doc describe_undo(
 
 static struct doc describe_release(struct tree *tree, const struct incident *origin)
 {
-    const struct incident_candidate *cause = &origin->diagnosis->cause;
+    const struct incident_cause *cause = &origin->diagnosis->cause;
     const struct doc record = release_describe(tree, cause->deployed);
     const bool is_elsewhere =
         cause->deployed->tool == GITOPS_HELM &&
@@ -72,7 +72,7 @@ void incidents_offer_undo(
     struct incident_search *search, const struct incident *origin, struct doc *item)
 {
     struct tree *tree = &search->tree;
-    const struct incident_candidate *cause = &origin->diagnosis->cause;
+    const struct incident_cause *cause = &origin->diagnosis->cause;
     /* A new claim has the name of the deleted one, and only an undelete swaps the two. */
     const bool is_swap = origin->report.symptom == SYMPTOM_EMPTY_VOLUME && cause->is_deletion;
     const bool is_in_effect =

@@ -30,7 +30,6 @@ struct breakage *incidents_evaluate(struct incident_search *search, struct break
     struct breakage *breakage;
     struct doc limits;
 
-    request.is_traffic_only = !request.is_dry_run;
     request.now_ms = request.now_ms != 0 ? request.now_ms : search->request->to.time_ms;
     request.decrypter = (struct secret_decrypter){decrypt, search->query};
     request.may_read = may_read;

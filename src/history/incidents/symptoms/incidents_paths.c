@@ -9,21 +9,21 @@
 #include "base/auto.h"
 #include "base/text.h"
 #include "base/text_match.h"
+#include "history/incidents/reads/node_changes.h"
 #include "schema/field/field.h"
 #include "state/mirror.h"
 
 enum {
     WORKED_MS = 5000, /* A path must have existed this long to count as having worked. */
     LOOK_BACK_MS = 24 * 3600 * 1000, /* Before that, only the objects of the path are reverted. */
-    /* Once a quarter of EVALUATIONS_MAX is spent, a path gets this many single checks, and then as
-     * many batches of changes as BATCHES_MAX. */
+    /* Once a quarter of INCIDENTS_CHECKS_MAX is spent, a path gets this many single checks, and
+     * then as many batches of changes as BATCHES_MAX. */
     REVERTS_MAX = 128,
     BATCH_MAX = 256,
     BATCHES_MAX = 256,
-    EVALUATIONS_MAX = 4096, /* For one query. In a large namespace, each counts as several. */
-    SAMPLES_MAX = 1024,     /* Evaluations of earlier states, counted in the same way. */
-    UPDATES_MAX = 256,      /* Changes of Ingresses that are checked for a host conflict. */
-    PODS_PER_EVALUATION = 128
+    SAMPLES_MAX = 1024, /* Evaluations of earlier states, counted in the same way. */
+    UPDATES_MAX = 256,  /* Changes of Ingresses that are checked for a host conflict. */
+    NODE_CHANGES_MAX = 20000
 };
 
 /* -- The change that broke a path -------------------------------------------------------------- */
@@ -41,6 +41,7 @@ struct reversal {
     const struct view *now;
     struct incident_time at; /* The last moment of the state `now`. */
     const struct breakage_finding *suspect;
+    const struct incident_question *question; /* Instead of `suspect`. */
     struct object_map earlier;
     uint32_t reverts, batches, evaluations, updates;
     struct step steps[BATCH_MAX]; /* The newest first. */
@@ -50,52 +51,6 @@ struct reversal {
     bool is_done;
 };
 
-static bool is_permission(const struct breakage_finding *finding)
-{
-    return strcmp(finding->check, BREAKAGE_PERMISSION_CHECK) == 0;
-}
-
-static bool is_host_conflict(const struct breakage_finding *finding)
-{
-    return strcmp(finding->check, "HostConflict") == 0;
-}
-
-/* Whether the change can have broken or repaired the path. */
-static bool is_on_path(const struct reversal *reversal, const struct past_change *change)
-{
-    const struct breakage_finding *suspect = reversal->suspect;
-    const struct object *subject = object_map_get(&reversal->earlier, suspect->subject);
-    const enum builtin kind = incidents_kind(change->key);
-
-    if (incidents_is_rbac(change->key) || is_permission(suspect)) {
-        return incidents_is_rbac(change->key) && is_permission(suspect);
-    }
-    if (!incidents_changes_calls(reversal->search, change,
-            bytes_are_equal(change->key, suspect->subject) || suspect->proxy.size > 0)) {
-        return false;
-    }
-    if (bytes_are_equal(change->key, suspect->subject) ||
-        bytes_are_equal(change->key, suspect->target)) {
-        return true;
-    }
-    if (is_host_conflict(suspect)) {
-        return false;
-    }
-    if (kind == KIND_CONFIG_MAP || kind == KIND_SECRET) {
-        return subject != NULL && change_words_has_word(object_peek_value(subject, "spec", NULL),
-                                      incidents_parts(change->key).name);
-    }
-    if (kind == KIND_INGRESS) {
-        return incidents_kind(suspect->subject) == KIND_INGRESS;
-    }
-    /* A route has several Services. Other paths use a third one only as an alias. */
-    if (kind == KIND_SERVICE && (incidents_has_pods(incidents_kind(suspect->subject)) ||
-                                    incidents_kind(suspect->subject) == KIND_SERVICE)) {
-        return incidents_changes_alias(change);
-    }
-    return true;
-}
-
 /* Whether the pods may not have the change yet, or the path was not in use before it. */
 static bool is_doubtful(const struct reversal *reversal, const struct step *step,
     const struct breakage_finding *finding)
@@ -103,12 +58,12 @@ static bool is_doubtful(const struct reversal *reversal, const struct step *step
     const struct bytes key = object_key_encoded(step->object);
     const struct object *now = object_map_get(view_map(reversal->now), key);
     const struct object *subject = object_map_get(
-        &step->state, is_host_conflict(finding) ? finding->target : finding->subject);
+        &step->state, incidents_is_host_conflict(finding) ? finding->target : finding->subject);
     enum builtin kind = incidents_kind(finding->subject);
 
     /* A new Ingress for a path below those of another is common. */
     return subject == NULL || finding->is_latent ||
-           (is_host_conflict(finding) && step->is_creation &&
+           (incidents_is_host_conflict(finding) && step->is_creation &&
                !incidents_shares_host(reversal->search, now, subject, true)) ||
            (finding->is_inferred && incidents_has_pods(incidents_kind(key))) ||
            ((kind == KIND_DEPLOYMENT || kind == KIND_STATEFUL_SET) &&
@@ -121,11 +76,8 @@ static bool is_doubtful(const struct reversal *reversal, const struct step *step
 
 static uint32_t cost_of(const struct object_map *objects, struct bytes namespace)
 {
-    const struct object_key_range pods = incidents_range(KIND_POD, namespace);
-    uint64_t count = object_map_rank(objects, object_key_bytes_of(&pods.end)) -
-                     object_map_rank(objects, object_key_bytes_of(&pods.begin));
-
-    return (uint32_t)(1 + count / PODS_PER_EVALUATION);
+    return (
+        uint32_t)(1 + incidents_count(objects, KIND_POD, namespace) / INCIDENTS_OBJECTS_PER_CHECK);
 }
 
 /* A name in a workload's settings that is no Service may never have been an address. */
@@ -143,7 +95,8 @@ static void give_up(struct reversal *reversal, const struct past_change *change)
     const struct breakage_finding *suspect = reversal->suspect;
 
     reversal->is_done = true;
-    if (!is_bare_name(reversal) && !suspect->is_inferred && !suspect->is_latent) {
+    if (suspect != NULL && !is_bare_name(reversal) && !suspect->is_inferred &&
+        !suspect->is_latent) {
         reversal->found =
             (struct incident_break){.why = incidents_copy_text(reversal->search, suspect->why),
                 .time = {change->revision, change->header->time_ms},
@@ -151,23 +104,28 @@ static void give_up(struct reversal *reversal, const struct past_change *change)
     }
 }
 
-/* The finding for the suspect, if its path works in `state`; or NULL. */
+/* The finding that is sought, if its check passes in `state`; or NULL. */
 static const struct breakage_finding *compare(
     struct reversal *reversal, const struct object_map *state, struct breakage **out)
 {
+    const struct incident_question *question = reversal->question;
     AUTO(view_release) struct view *other = incidents_view_of(state);
-    const struct bytes subject = reversal->suspect->subject;
-    const struct bytes namespace = incidents_parts(subject).namespace;
+    struct breakage_request request = question != NULL
+                                          ? question->checks
+                                          : (struct breakage_request){.after = reversal->now,
+                                                .subject = reversal->suspect->subject,
+                                                .is_traffic_only = true,
+                                                .now_ms = reversal->at.time_ms};
     const struct breakage_finding *finding;
 
-    reversal->evaluations += cost_of(state, namespace);
-    *out = incidents_evaluate(reversal->search, (struct breakage_request){.before = other,
-                                                    .after = reversal->now,
-                                                    .namespace = namespace,
-                                                    .subject = subject,
-                                                    .now_ms = reversal->at.time_ms});
+    request.before = other;
+    request.namespace = incidents_parts(request.subject).namespace;
+    reversal->evaluations += question != NULL ? question->cost : cost_of(state, request.namespace);
+    *out = incidents_evaluate(reversal->search, request);
     finding = breakage_findings(*out);
-    while (finding != NULL && !breakage_is_same(finding, reversal->suspect)) {
+    while (
+        finding != NULL && (question != NULL ? !question->is_sought(question->data, finding, state)
+                                             : !breakage_is_same(finding, reversal->suspect))) {
         finding = finding->next;
     }
     return finding;
@@ -186,11 +144,13 @@ static bool check_step(struct reversal *reversal, const struct step *step)
     reversal->is_done = true;
     reversal->found = (struct incident_break){0};
     reversal->culprit = incidents_copy_text(search, object_key_encoded(step->object));
-    if (!is_doubtful(reversal, step, finding)) {
+    if (reversal->question != NULL || !is_doubtful(reversal, step, finding)) {
         reversal->found = (struct incident_break){reversal->culprit,
             incidents_copy_text(search, finding->why), step->time,
-            finding->is_inferred || is_host_conflict(finding) ||
-                strcmp(finding->check, "WrongBackend") == 0};
+            finding->is_inferred || incidents_is_host_conflict(finding) ||
+                breakage_is_check(finding, "WrongBackend"),
+            .subject = incidents_copy_text(search, finding->subject),
+            .target = incidents_copy_text(search, finding->target)};
     }
     return true;
 }
@@ -221,30 +181,41 @@ static enum err on_change(void *data, const struct past_change *change)
 {
     struct reversal *reversal = data;
     const bool is_culprit = bytes_are_equal(change->key, reversal->culprit);
+    const struct incident_question *question = reversal->question;
+    AUTO(object_release) struct object *replaced = NULL;
     bool is_relevant, is_batched;
     struct step *step;
+    uint64_t deleted;
 
-    if (!incidents_affects_traffic(change) && !incidents_is_rbac(change->key)) {
+    if (question != NULL ? !question->is_relevant(question->data, change)
+                         : !incidents_affects_traffic(change) && !incidents_is_rbac(change->key)) {
         return ERR_OK;
     }
-    is_relevant = is_on_path(reversal, change);
-    incidents_put(&reversal->earlier, change->key, change->before);
+    is_relevant = question != NULL || incidents_can_break(reversal->search, reversal->suspect,
+                                          &reversal->earlier, change);
+    /* Without its predecessor, a recreated workload would pass every check. */
+    if (question != NULL && change->before == NULL &&
+        !incidents_has_identity(incidents_kind(change->key)) &&
+        incidents_has_pods(incidents_kind(change->key))) {
+        replaced = incidents_replaced(reversal->search, change->key, change->revision, &deleted);
+    }
+    incidents_put(&reversal->earlier, change->key, replaced != NULL ? replaced : change->before);
     if (!is_relevant) {
         return ERR_OK;
     }
     is_batched = incidents_is_at_limit(reversal->search,
-        reversal->reverts++ >= REVERTS_MAX && reversal->evaluations >= EVALUATIONS_MAX / 4,
+        reversal->reverts++ >= REVERTS_MAX && reversal->evaluations >= INCIDENTS_CHECKS_MAX / 4,
         "brief repairs among the older changes of a broken path");
     if (is_culprit) {
         check_steps(reversal);
     }
     if (!reversal->is_done && is_batched && reversal->count == 0 &&
         incidents_is_at_limit(reversal->search,
-            reversal->batches++ >= BATCHES_MAX || reversal->evaluations >= EVALUATIONS_MAX,
+            reversal->batches++ >= BATCHES_MAX || reversal->evaluations >= INCIDENTS_CHECKS_MAX,
             "the oldest changes of a broken path")) {
         give_up(reversal, change);
     }
-    reversal->is_done |= !is_batched && reversal->evaluations >= EVALUATIONS_MAX;
+    reversal->is_done |= !is_batched && reversal->evaluations >= INCIDENTS_CHECKS_MAX;
     if (reversal->is_done) {
         return ERR_CANCELED;
     }
@@ -303,7 +274,7 @@ static void walk_back(struct reversal *reversal)
     const struct past_scope bindings = {.range = &ranges[1]};
     const struct past_scope roles = {.range = &ranges[0], .also = &bindings};
     const struct past_scope proxy = {.namespace = incidents_parts(suspect->proxy).namespace,
-        .also = is_permission(suspect) ? &roles : NULL};
+        .also = breakage_is_check(suspect, BREAKAGE_PERMISSION_CHECK) ? &roles : NULL};
     const struct past_scope other = {.namespace = incidents_parts(suspect->target).namespace,
         .also = proxy.namespace.size > 0 ? &proxy : NULL};
     uint64_t created =
@@ -312,7 +283,7 @@ static void walk_back(struct reversal *reversal)
     const uint64_t expiry =
         suspect->expired_ms != 0 ? incidents_revision_at(search, suspect->expired_ms) : 0;
     const uint64_t since =
-        is_host_conflict(suspect) ? incidents_before_entry(search, created) : created;
+        incidents_is_host_conflict(suspect) ? incidents_before_entry(search, created) : created;
     const uint64_t first = since > expiry ? since : expiry;
     struct past_walk walk = {.scope.namespace = incidents_parts(suspect->subject).namespace,
         .after = first > after ? first : after,
@@ -370,6 +341,34 @@ static void find_break(struct reversal *reversal)
         previous = reversal->culprit;
         walk_back(reversal);
     } while (reversal->batches > 0 && !bytes_are_equal(previous, reversal->culprit));
+}
+
+struct incident_break incidents_find_break(
+    struct incident_search *search, const struct incident_question *question, struct past_walk walk)
+{
+    struct reversal reversal = {
+        .search = search, .question = question, .evaluations = search->evaluations};
+    struct bytes previous;
+
+    walk.is_newest_first = true;
+    walk.on_change = on_change;
+    walk.data = &reversal;
+    do { /* As in find_break(). */
+        previous = reversal.culprit;
+        reversal.found = (struct incident_break){0};
+        reversal.is_done = false;
+        object_map_ref(view_map(question->checks.after), &reversal.earlier);
+        if (question->is_of_nodes) {
+            (void)incidents_is_at_limit(search,
+                incidents_walk_nodes(search, walk, NODE_CHANGES_MAX), "older changes of Nodes");
+        } else {
+            incidents_walk(search, walk);
+        }
+        check_steps(&reversal);
+        object_map_deinit(&reversal.earlier);
+    } while (reversal.batches > 0 && !bytes_are_equal(previous, reversal.culprit));
+    search->evaluations = reversal.evaluations;
+    return reversal.found;
 }
 
 /* -- Incidents --------------------------------------------------------------------------------- */
@@ -443,17 +442,12 @@ static void list_break(struct reversal *reversal)
             ? (struct incident_time){found->end.revision - 1, found->end.time_ms}
             : reversal->at;
     const uint64_t listed_ms = found->time.time_ms + INCIDENTS_PATH_GRACE_MS;
-    struct incident *own = find_status(search, reversal->suspect->subject, last.revision);
+    const struct incident *own = find_status(search, reversal->suspect->subject, last.revision);
     const struct incident *target = find_status(search, reversal->suspect->target, last.revision);
     const bool has_cause = found->key.size > 0;
 
     if (target != NULL && (!has_cause || target->start.time_ms < listed_ms)) {
         return;
-    }
-    for (struct incident *status = own; has_cause && status != NULL; status = status->older) {
-        if (status->end.revision == 0 || status->end.revision > last.revision) {
-            status->path = keep(search, *found);
-        }
     }
     if (listed_ms <= last.time_ms &&
         (own == NULL || (has_cause && own->start.time_ms >= listed_ms))) {
@@ -474,10 +468,11 @@ static enum err on_later_change(void *data, const struct past_change *change)
             bytes_are_equal(namespace, incidents_parts(suspect->subject).namespace) ||
             bytes_are_equal(namespace, incidents_parts(suspect->target).namespace) ||
             bytes_are_equal(namespace, incidents_parts(suspect->proxy).namespace)) &&
-        is_on_path(reversal, change) && compare(reversal, &reversal->earlier, &breakage) != NULL) {
+        incidents_can_break(reversal->search, suspect, &reversal->earlier, change) &&
+        compare(reversal, &reversal->earlier, &breakage) != NULL) {
         reversal->found.end = (struct incident_time){change->revision, change->header->time_ms};
     }
-    return reversal->found.end.revision != 0 || reversal->evaluations >= EVALUATIONS_MAX
+    return reversal->found.end.revision != 0 || reversal->evaluations >= INCIDENTS_CHECKS_MAX
                ? ERR_CANCELED
                : reversal->search->tree.err;
 }
@@ -488,11 +483,12 @@ static void examine(
     struct reversal *reversal, const struct breakage *suspects, const struct past_walk *later)
 {
     for (const struct breakage_finding *suspect = breakage_findings(suspects);
-         suspect != NULL && reversal->evaluations < EVALUATIONS_MAX &&
+         suspect != NULL && reversal->evaluations < INCIDENTS_CHECKS_MAX &&
          !incidents_is_overdue(reversal->search);
          suspect = suspect->next) {
         reversal->suspect = suspect;
-        if (is_listed(reversal) || (is_host_conflict(suspect) && suspect->accepted.size > 0)) {
+        if (is_listed(reversal) ||
+            (incidents_is_host_conflict(suspect) && suspect->accepted.size > 0)) {
             continue;
         }
         find_break(reversal);
@@ -537,10 +533,11 @@ static enum err on_ingress_change(void *data, const struct past_change *change)
     suspects = incidents_evaluate(search, (struct breakage_request){.before = before,
                                               .after = reversal->now,
                                               .namespace = namespace,
-                                              .subject = change->key});
+                                              .subject = change->key,
+                                              .is_traffic_only = true});
     for (const struct breakage_finding *found = breakage_findings(suspects); found != NULL;
          found = found->next) {
-        if (is_host_conflict(found)) {
+        if (incidents_is_host_conflict(found)) {
             examine(reversal, suspects, NULL);
             break;
         }
@@ -601,7 +598,7 @@ static bool is_used(const struct object_map *objects, struct object_key key)
 
         incidents_seek(&cursor, objects, kinds[i], key.namespace);
         while ((object = incidents_next(&cursor)) != NULL) {
-            if (change_words_has_word(object_peek_value(object, "spec", NULL), key.name)) {
+            if (object_text_has_name(object_peek_value(object, "spec", NULL), key.name)) {
                 return true;
             }
         }
@@ -652,6 +649,7 @@ static void sample(struct rewind *rewind)
             incidents_evaluate(search, (struct breakage_request){.before = later,
                                            .after = state,
                                            .namespace = namespace,
+                                           .is_traffic_only = true,
                                            .now_ms = reversal->at.time_ms});
 
         rewind->samples += cost_of(&rewind->state, namespace);
@@ -745,13 +743,14 @@ bool incidents_scan_paths(struct incident_search *search)
     if (reversal.now == NULL) {
         return true;
     }
-    suspects = incidents_evaluate(
-        search, (struct breakage_request){.after = reversal.now, .namespace = request->namespace});
+    suspects = incidents_evaluate(search,
+        (struct breakage_request){
+            .after = reversal.now, .namespace = request->namespace, .is_traffic_only = true});
     examine(&reversal, suspects, NULL);
     scan_hosts(&reversal);
     scan_repairs(&reversal);
     incidents_sort(search);
-    return !incidents_is_at_limit(search, reversal.evaluations >= EVALUATIONS_MAX,
+    return !incidents_is_at_limit(search, reversal.evaluations >= INCIDENTS_CHECKS_MAX,
                "broken paths after 4,096 comparisons with earlier states") &&
            (suspects == NULL || breakage_is_complete(suspects));
 }

@@ -9,6 +9,11 @@
 #include "history/breakage/breakage.h"
 #include "history/incidents/incidents_analysis.h"
 
+/* The checks of earlier states in one query, once for the paths and once for the causes. A check
+ * counts once more for each INCIDENTS_OBJECTS_PER_CHECK pods. */
+#define INCIDENTS_CHECKS_MAX 4096
+#define INCIDENTS_OBJECTS_PER_CHECK 128
+
 /* What a check of the state has found, and for which time. */
 struct incident_break {
     struct bytes key; /* The object whose change at `time` did it; empty: see `explanation`. */
@@ -17,8 +22,25 @@ struct incident_break {
     bool is_inferred;
     const char *explanation;
     struct incident_time end;
-    bool is_older; /* A limit ended the search for its start at `time`. */
+    bool is_older;                /* A limit ended the search for its start at `time`. */
+    struct bytes subject, target; /* Those of the finding. */
 };
+
+/* Which findings a search is for, and which changes it reverts. */
+struct incident_question {
+    struct breakage_request checks; /* Without `before`. */
+    uint32_t cost;                  /* Of one check, in units of INCIDENTS_CHECKS_MAX. */
+    bool is_of_nodes;               /* The walk is that of incidents_walk_nodes(). */
+    bool (*is_relevant)(void *data, const struct past_change *change);
+    bool (*is_sought)(
+        void *data, const struct breakage_finding *finding, const struct object_map *before);
+    void *data;
+};
+
+/* Revert the changes in the scope and period of `walk`, newest first, until such a finding is gone.
+ * The result has no key if it stays. */
+struct incident_break incidents_find_break(struct incident_search *search,
+    const struct incident_question *question, struct past_walk walk);
 
 /* Add an incident of `subject`. */
 void incidents_add_break(struct incident_search *search, struct bytes subject, enum symptom symptom,
@@ -28,8 +50,8 @@ void incidents_add_break(struct incident_search *search, struct bytes subject, e
  * claim was deleted while in use. It lasts as long as the trash has the former data. */
 void incidents_scan_volumes(struct incident_search *search);
 
-/* incidents_evaluate.c: run the traffic checks, or all those of a dry run, with the user's
- * permissions. The caller destroys the result, which is NULL after an error. */
+/* incidents_evaluate.c: run the breakage checks with the user's permissions.
+ * The caller destroys the result, which is NULL after an error. */
 struct breakage *incidents_evaluate(
     struct incident_search *search, struct breakage_request request);
 
@@ -53,6 +75,12 @@ bool incidents_changes_alias(const struct past_change *change);
 bool incidents_changes_calls(
     struct incident_search *search, const struct past_change *change, bool is_caller);
 
+bool incidents_is_host_conflict(const struct breakage_finding *finding);
+
+/* Whether the change can have broken or repaired the path of `suspect`, which is in `state`. */
+bool incidents_can_break(struct incident_search *search, const struct breakage_finding *suspect,
+    const struct object_map *state, const struct past_change *change);
+
 /* Whether two Ingresses have a host in common, and with `needs_path` also one of its paths. */
 bool incidents_shares_host(struct incident_search *search, const struct object *a,
     const struct object *b, bool needs_path);
@@ -61,12 +89,8 @@ bool incidents_shares_host(struct incident_search *search, const struct object *
  * if a limit ended the search. */
 bool incidents_scan_paths(struct incident_search *search);
 
-/* If the incident has such a path, make a candidate of the change that broke it. */
-void incidents_examine_break(struct incident_analysis *analysis);
-
 /* incidents_reported.c: the incident of `request->failing_ms`; NULL if the user cannot read such an
- * object. The second function examines the changes along its path. */
+ * object. */
 struct incident *incidents_make_reported(struct incident_search *search);
-void incidents_examine_reported(struct incident_analysis *analysis);
 
 #endif

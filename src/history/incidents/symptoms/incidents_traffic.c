@@ -92,6 +92,47 @@ bool incidents_changes_calls(
            incidents_diff_has(&diff, bytes_of_string("spec.replicas"));
 }
 
+bool incidents_is_host_conflict(const struct breakage_finding *finding)
+{
+    return breakage_is_check(finding, "HostConflict");
+}
+
+bool incidents_can_break(struct incident_search *search, const struct breakage_finding *suspect,
+    const struct object_map *state, const struct past_change *change)
+{
+    const bool is_permission = breakage_is_check(suspect, BREAKAGE_PERMISSION_CHECK);
+    const struct object *subject = object_map_get(state, suspect->subject);
+    const enum builtin kind = incidents_kind(change->key);
+
+    if (incidents_is_rbac(change->key) || is_permission) {
+        return incidents_is_rbac(change->key) && is_permission;
+    }
+    if (!incidents_changes_calls(search, change,
+            bytes_are_equal(change->key, suspect->subject) || suspect->proxy.size > 0)) {
+        return false;
+    }
+    if (bytes_are_equal(change->key, suspect->subject) ||
+        bytes_are_equal(change->key, suspect->target)) {
+        return true;
+    }
+    if (incidents_is_host_conflict(suspect)) {
+        return false;
+    }
+    if (kind == KIND_CONFIG_MAP || kind == KIND_SECRET) {
+        return subject != NULL && object_text_has_name(object_peek_value(subject, "spec", NULL),
+                                      incidents_parts(change->key).name);
+    }
+    if (kind == KIND_INGRESS) {
+        return incidents_kind(suspect->subject) == KIND_INGRESS;
+    }
+    /* A route has several Services. Other paths use a third one only as an alias. */
+    if (kind == KIND_SERVICE && (incidents_has_pods(incidents_kind(suspect->subject)) ||
+                                    incidents_kind(suspect->subject) == KIND_SERVICE)) {
+        return incidents_changes_alias(change);
+    }
+    return true;
+}
+
 static bool shares_path(const struct doc *rule, const struct doc *other)
 {
     FOR_EACH (path, GET_LIST(rule, IngressRule.http.paths)) {

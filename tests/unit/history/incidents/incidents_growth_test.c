@@ -10,8 +10,8 @@ static uint64_t put_version(unsigned number, int version, const char *status)
     (void)snprintf(image, sizeof image, "v%d.%03u", version, number);
     (void)snprintf(name, sizeof name, "web-%u", number);
     revision = put("apps", "deployments", name,
-        yaml_doc(
-            "metadata: {generation: %d}\nspec: {template: {spec: " SPEC "}}}", version, image));
+        yaml_doc("metadata: {generation: %d}\nspec: {replicas: 1, template: {spec: " SPEC "}}}",
+            version, image));
     (void)snprintf(name, sizeof name, "%u-%s", number, image);
     (void)put("", "pods", name, yaml_doc(POD "status: %s", image, name, image, "n1", status));
     return revision;
@@ -85,6 +85,8 @@ TEST(the_search_for_a_working_pod_skips_the_pods_of_other_workloads)
 #define UNSCHEDULABLE                                                                              \
     "{phase: Pending, conditions: [{type: PodScheduled, status: 'False', reason: Unschedulable}]}"
 
+#define FULL "spec: {unschedulable: true}"
+
 static uint64_t put_node(unsigned number, const char *fields)
 {
     char name[32];
@@ -109,7 +111,8 @@ static uint64_t exclude_workloads(unsigned count, const char *exclusion, unsigne
     excluded = exclusion != NULL ? put_node(1, exclusion) : put("", "nodes", "n1", NULL);
     step_ms = 1;
     for (unsigned i = 0; i < reports; i++) {
-        (void)put_node(2 + i % 50, i / 50 % 2 == 0 ? "status: {}" : "status: {phase: Running}");
+        (void)put_node(
+            2 + i % 50, i / 50 % 2 == 0 ? FULL ", status: {}" : FULL ", status: {phase: Running}");
     }
     step_ms = MINUTE_MS;
     for (unsigned i = 0; i < count; i++) {

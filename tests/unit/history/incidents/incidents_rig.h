@@ -88,6 +88,9 @@ static inline uint64_t put_service(const struct app *app, int port)
 
 static inline void put_pod(const struct app *app, const char *status)
 {
+    const char *user = past.user;
+
+    past.user = "system:node:n1";
     (void)put(KIND_POD, app->namespace, FORMAT("%s-p%d", app->name, app->pod),
         status == NULL
             ? NULL
@@ -97,6 +100,7 @@ static inline void put_pod(const struct app *app, const char *status)
                      ", nodeName: n1, restartPolicy: Always}, status: {%s}}",
                   app->name, app->generation, app->name, app->generation, app->container,
                   app->injected, status));
+    past.user = user;
 }
 
 static inline void put_running_pod(const struct app *app, bool is_ready)
@@ -108,10 +112,14 @@ static inline void put_running_pod(const struct app *app, bool is_ready)
 
 static inline void report_readiness(const struct app *app, bool is_ready)
 {
+    const char *user = past.user;
+
+    past.user = "system:node:n1"; /* Not a user, like the controller. */
     (void)put(KIND_ENDPOINTS, app->namespace, app->name,
         is_ready
             ? FORMAT("subsets: [{addresses: [{targetRef: {name: %s-p%d}}]}]", app->name, app->pod)
             : "{}");
+    past.user = user;
     (void)put_deployment(app, is_ready ? ""
                                        : "conditions: [{type: Available, status: 'False', reason: "
                                          "MinimumReplicasUnavailable}]");
@@ -272,17 +280,6 @@ static inline const struct doc *expect_ended(
             fail_msg(
                 "expected the end at %d of %s: %s", (int)end, json_of(ongoing), json_of(items));
         }
-    }
-    return item;
-}
-
-/* The incident has no cause, and lists the change at `revision` in that `row` of `list`. */
-static inline const struct doc *expect_row(
-    const struct doc *item, const char *list, int row, uint64_t revision)
-{
-    if (item == NULL || tree_at(item, "cause") != NULL ||
-        (uint64_t)tree_int(tree_at(item, FORMAT("%s.%d.who", list, row)), "revision") != revision) {
-        fail_msg("expected revision %d: %s", (int)revision, json_of(item));
     }
     return item;
 }

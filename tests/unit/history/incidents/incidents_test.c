@@ -25,17 +25,12 @@ TEST_WITH(a_bad_image_is_blamed_and_not_a_later_change, setup, teardown)
     yaml_doc_assert(tree_at(item, "cause.undo.command"), "reckon revert 5 deployment/web -n shop");
 }
 
-#define NO_ANSWER                                                                                  \
-    "{containerStatuses: [{name: main, state: {waiting: {reason: ErrImagePull, message: 'a/v2: "   \
-    "Failed to connect'}}}]}"
-
-TEST_WITH(a_registry_that_is_down_is_no_fault_of_a_new_image, setup, teardown)
+TEST_WITH(an_edit_that_leaves_the_image_alone_does_not_stop_its_pull, setup, teardown)
 {
     start_web();
-    (void)put_deployment(2, "v2");
-    (void)put_pod("new", "v2", NO_ANSWER);
+    (void)put_deployment(2, "v1', workingDir: '/srv");
+    (void)put_pod("new", "v2", PULLING);
     assert_int_equal(blamed(only_item(ask(""))), 0);
-    assert_int_equal(tree_count(tree_at(only_item(ask("")), "candidates")), 1);
 }
 
 TEST_WITH(a_policy_that_needs_the_registry_is_the_cause, setup, teardown)
@@ -44,17 +39,7 @@ TEST_WITH(a_policy_that_needs_the_registry_is_the_cause, setup, teardown)
 
     start_web();
     change = put_deployment(2, "v1', imagePullPolicy: 'Always");
-    (void)put_pod("new", "v2", NO_ANSWER);
-    assert_int_equal(blamed(only_item(ask(""))), change);
-}
-
-TEST_WITH(a_new_registry_that_does_not_answer_is_the_cause, setup, teardown)
-{
-    uint64_t change;
-
-    start_web();
-    change = put_deployment(2, "typo.example/v2");
-    (void)put_pod("new", "v2", NO_ANSWER);
+    (void)put_pod("new", "v2", PULLING);
     assert_int_equal(blamed(only_item(ask(""))), change);
 }
 
@@ -68,7 +53,7 @@ TEST_WITH(an_edit_is_only_listed_if_no_earlier_pod_has_worked, setup, teardown)
     (void)put_pod("new", "v2", CRASHING(1));
     item = only_item(ask(""));
     assert_int_equal(blamed(item), 0);
-    assert_int_equal(tree_int(tree_at(item, "candidates.0.who"), "revision"), change);
+    assert_int_equal(tree_int(tree_at(item, "recentChanges.0.who"), "revision"), change);
 }
 
 TEST_WITH(the_creation_of_a_workload_that_never_worked_is_the_cause, setup, teardown)
@@ -121,7 +106,7 @@ TEST_WITH(a_container_that_fails_as_it_did_before_its_restart_has_no_cause, setu
     (void)put_pod("old", "v1", CRASHING(1));
     item = only_item(ask(""));
     assert_int_equal(blamed(item), 0);
-    assert_int_equal(tree_count(tree_at(item, "candidates")), 1);
+    assert_true(tree_is_true(tree_at(item, "recentChanges.0"), "onPath"));
 }
 
 /* Without a readiness probe, the pod is ready in each of its runs. A query is a minute later. */
@@ -195,21 +180,22 @@ TEST_WITH(a_recreated_object_is_restored_to_the_deleted_one, setup, teardown)
     assert_int_equal(blamed(only_item(ask(""))), 6);
 }
 
-TEST_WITH(two_untested_changes_are_equally_likely, setup, teardown)
+TEST_WITH(two_differences_are_only_listed, setup, teardown)
 {
     const struct doc *item;
-    uint64_t change;
+    uint64_t first, second;
 
     start_web();
-    (void)put_settings("slow");
-    change = put_deployment(2, "v2");
+    first = put_settings("slow");
+    second = put_deployment(2, "v2");
     (void)put_pod("new", "v2", CRASHING(1));
     item = only_item(ask(""));
-    assert_int_equal(blamed(item), change);
-    assert_true(tree_is_true(&tree_at(item, "candidates")->elements[0], "equallyLikely"));
+    assert_int_equal(blamed(item), 0);
+    assert_int_equal(tree_int(tree_at(item, "recentChanges.0.who"), "revision"), second);
+    assert_int_equal(tree_int(tree_at(item, "recentChanges.1.who"), "revision"), first);
 }
 
-TEST_WITH(an_eviction_explains_the_wait_for_the_next_pod, setup, teardown)
+TEST_WITH(an_eviction_is_listed_for_the_wait_for_the_next_pod, setup, teardown)
 {
     static const char format[] = "{metadata: {generation: 1}, status: {conditions: [{type: "
                                  "Available, status: '%s', reason: MinimumReplicas%s}]}}";
@@ -221,7 +207,8 @@ TEST_WITH(an_eviction_explains_the_wait_for_the_next_pod, setup, teardown)
     (void)put("apps", "deployments", "web", yaml_doc(format, "False", "Unavailable"));
     assert_int_equal(blamed(only_item(ask(""))), 0);
     (void)put("apps", "deployments", "web", yaml_doc(format, "True", "Available"));
-    assert_int_equal(blamed(only_item(ask(""))), eviction);
+    assert_int_equal(
+        tree_int(tree_at(only_item(ask("")), "recentChanges.1.who"), "revision"), eviction);
 }
 
 TEST_WITH(an_incident_keeps_its_start_and_cause_before_the_period, setup, teardown)
@@ -311,7 +298,6 @@ TEST_WITH(nothing_is_named_that_the_user_may_not_read, setup, teardown)
 
     start_web();
     (void)put_settings("slow");
-    (void)put_settings("slower");
     (void)put_pod("new", "v1", CRASHING(1));
     item = only_item(ask_as(&query, (struct query_question){0}));
     assert_true(tree_is_true(item, "hidden"));
@@ -325,32 +311,29 @@ TEST_WITH(nothing_is_named_that_the_user_may_not_read, setup, teardown)
     assert_int_equal(tree_count(tree_at(ask_as(&query, (struct query_question){0}), "items")), 0);
 }
 
-TEST_WITH(the_change_of_a_node_is_reverted, setup, teardown)
+TEST_WITH(the_change_that_closes_the_last_node_is_reverted, setup, teardown)
 {
-    static const char *const cases[][2] = {
-        {"{metadata: {labels: {disk: ssd}}, spec: {taints: [{key: a, value: typo, effect: "
-         "NoExecute}]}}",
-            "{key: a, value: db, effect: NoExecute}"},
-        {"{metadata: {labels: {disk: ssd}}, spec: {unschedulable: true}}"},
-        {"{metadata: {labels: {disk: ssd}}, spec: {taints: [{key: a, effect: NoExecute}]}}"},
-        {"metadata: {labels: {disk: hdd, new: x}}"}};
-    char command[64];
+    static const char *const cases[] = {"spec: {unschedulable: true}",
+        "spec: {taints: [{key: a, effect: NoExecute}]}", "metadata: {labels: {disk: hdd}}"};
 
-    start_web();
+    (void)put("apps", "deployments", "web",
+        yaml_doc(
+            "spec: {replicas: 1, template: {spec: " SPEC ", nodeSelector: {disk: ssd}}}}", "v1"));
+    (void)put_ready_pod("old", "v1");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        (void)put("", "nodes", "n1",
-            yaml_doc("{metadata: {labels: {disk: ssd}}, spec: {taints: [%s]}}",
-                cases[i][1] != NULL ? cases[i][1] : ""));
-        (void)snprintf(command, sizeof command, "reckon revert %d node/n1",
-            (int)put("", "nodes", "n1", yaml_doc("%s", cases[i][0])));
+        const char *labels = i < 2 ? "metadata: {labels: {disk: ssd}}" : "";
+        char command[64];
+        uint64_t change;
+
+        (void)put("", "nodes", "n1", yaml_doc("metadata: {labels: {disk: ssd}}"));
+        change = put("", "nodes", "n1", yaml_doc("%s\n%s", labels, cases[i]));
         (void)put("", "pods", "new",
             yaml_doc(POD "status: {conditions: [{type: PodScheduled, status: 'False', reason: "
                          "Unschedulable}]}",
-                "v1", "v1", "v1",
-                "'', nodeSelector: {disk: ssd}, tolerations: [{key: a, value: db}]"));
+                "v1", "v1", "v1", "''"));
         (void)put("", "pods", "new", NULL);
-        yaml_doc_assert(
-            tree_at(&tree_at(ask(""), "items")->elements[0], "cause.undo.command"), command);
+        (void)snprintf(command, sizeof command, "reckon revert %d node/n1", (int)change);
+        yaml_doc_assert(tree_at(ask(""), "items.0.cause.undo.command"), command);
     }
 }
 

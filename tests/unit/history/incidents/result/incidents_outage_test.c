@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/incidents/incidents.h"
 
-#include "history/incidents/evidence/word_set.h"
 #include "history/replay/index/log_index.h"
 #include "state/mirror.h"
-#include "unit/history/incidents/incidents_rig.h"
+#include "unit/history/incidents/list_rig.h"
 
 static uint64_t break_db(void)
 {
@@ -104,7 +103,7 @@ TEST_WITH(the_change_of_a_callee_that_stays_ready_is_listed, setup, teardown)
     wait_s(3600);
     replace_pod(&db, true);
     set_ready(&web, false);
-    expect_text(expect_row(expect("shop", 0), "candidates", 0, change), "pathLogs.0.pod", "db-p3");
+    expect_text(expect_row(expect("shop", 0), 0, change), "pathLogs.0.pod", "db-p3");
     answer = ask((struct query_question){.verb = QUERY_INCIDENTS,
                      .request.namespace = bytes_of_string("shop"),
                      .request.secrets = true},
@@ -120,7 +119,7 @@ TEST_WITH(the_policy_that_closed_the_path_is_blamed, setup, teardown)
 
     (void)deny_ingress("unrelated", "cache");
     set_ready(&web, false);
-    expect_text(expect("shop", change), "confidence", "certain");
+    expect_text(expect("shop", change), "cause.evidence", "evaluated");
 }
 
 TEST_WITH(a_second_fault_is_found_when_the_first_is_undone, setup, teardown)
@@ -135,22 +134,6 @@ TEST_WITH(a_second_fault_is_found_when_the_first_is_undone, setup, teardown)
     (void)expect("shop", second);
 }
 
-TEST_WITH(only_a_role_edit_that_takes_a_permission_is_blamed, setup, teardown)
-{
-    static const char role[] = "rules: [{apiGroups: [''], verbs: [get], resources: [%s]}]";
-    uint64_t change;
-
-    run(&web, "args: [watch, services]");
-    (void)put(KIND_ROLE, "shop", "reader", FORMAT(role, "pods, services"));
-    (void)put(KIND_ROLE_BINDING, "shop", "reader",
-        "{roleRef: {kind: Role, name: reader}, subjects: [{kind: ServiceAccount, name: app, "
-        "namespace: shop}]}");
-    change = put(KIND_ROLE, "shop", "reader", FORMAT(role, "pods"));
-    (void)put(KIND_ROLE, "shop", "reader", FORMAT(role, "pods, events"));
-    replace_pod(&web, false);
-    (void)expect("shop", change);
-}
-
 TEST_WITH(a_default_that_admission_adds_is_blamed, setup, teardown)
 {
     uint64_t change = put(KIND_LIMIT_RANGE, "shop", "small",
@@ -158,22 +141,6 @@ TEST_WITH(a_default_that_admission_adds_is_blamed, setup, teardown)
 
     web.injected = ", resources: {limits: {memory: 1Mi}}";
     replace_pod(&web, false);
-    (void)expect("shop", change);
-}
-
-TEST_WITH(the_workload_that_took_the_capacity_is_blamed, setup, teardown)
-{
-    struct app batch = {"data", "batch", "", ""};
-    uint64_t change;
-
-    run(&web, "resources: {requests: {memory: 1Gi}}");
-    (void)put_deployment(&web, "observedGeneration: 2, readyReplicas: 1, updatedReplicas: 1");
-    change = deploy(&batch, web.container);
-    put_pod(&web, NULL);
-    replace_pod(&batch, true);
-    web.pod++;
-    put_pod(&web, "conditions: [{type: PodScheduled, status: 'False', reason: Unschedulable, "
-                  "message: 1 Insufficient memory}]");
     (void)expect("shop", change);
 }
 
@@ -186,7 +153,7 @@ TEST_WITH(a_latent_change_is_listed_with_the_release_that_loads_it, setup, teard
     wait_s(3600);
     (void)deploy(&db, "args: [serve], env: [{name: THEME, value: dark}]");
     replace_pod(&db, false);
-    (void)expect_row(expect("data", 0), "candidates", 1, change);
+    (void)expect_row(expect("data", 0), 1, change);
 }
 
 TEST_WITH(an_undone_change_and_an_attempted_fix_are_no_causes, setup, teardown)
@@ -216,7 +183,7 @@ TEST_WITH(a_removed_service_port_is_listed_if_the_called_port_is_unknown, setup,
     wait_s(60);
     (void)deploy(&web, "env: [{name: DB_HOST, value: db.data.svc}], args: [retry]");
     replace_pod(&web, false);
-    (void)expect_row(expect("shop", 0), "candidates", 0, change);
+    (void)expect_row(expect("shop", 0), 0, change);
 }
 
 TEST_WITH(a_change_that_worked_only_briefly_is_listed, setup, teardown)
@@ -226,7 +193,7 @@ TEST_WITH(a_change_that_worked_only_briefly_is_listed, setup, teardown)
     replace_pod(&db, true);
     wait_s(40);
     set_ready(&db, false);
-    (void)expect_row(expect("data", 0), "candidates", 0, change);
+    (void)expect_row(expect("data", 0), 0, change);
 }
 
 TEST_WITH(a_node_failure_is_one_outage, setup, teardown)
@@ -273,7 +240,7 @@ TEST_WITH(a_job_that_uses_the_same_callee_is_listed, setup, teardown)
 
     (void)put_job("unrelated", "args: [report]");
     set_ready(&web, false);
-    (void)expect_row(expect("shop", 0), "recentChanges", 1, change);
+    (void)expect_row(expect("shop", 0), 1, change);
 }
 
 static void grant(const char *namespace, const char *account, const char *verb)
@@ -304,54 +271,7 @@ TEST_WITH(what_the_account_may_read_is_listed, setup, teardown)
     change = put_flag("flags", "new");
     (void)put_flag("busy", "last");
     set_ready(&web, false);
-    (void)expect_row(expect("shop", 0), "recentChanges", 1, change);
-}
-
-TEST_WITH(the_log_points_to_a_change_that_nothing_else_does, setup, teardown)
-{
-    struct query_question question = {.verb = QUERY_INCIDENTS};
-    struct word_set words = {0};
-    struct bytes key;
-
-    (void)put_flag("flags", "old");
-    (void)put_flag("flags", "turbo");
-    set_ready(&web, false);
-    key = tree_text(tree_at(expect("shop", 0), "log"), "key");
-    word_set_add(&words, bytes_of_string("fatal: turbo is not supported"));
-    question.request.logs = bytes_of_string(
-        FORMAT("%.*s:%.*s", TEXT_OF(key), TEXT_OF(word_set_encode(&words, yaml_doc_arena()))));
-    expect_text(ask(question, false), "items.0.cause.fields", "turbo");
-}
-
-TEST_WITH(blame_follows_a_copy_only_within_the_permissions_of_its_writer, setup, teardown)
-{
-    const char *user = past.user;
-    uint64_t source = put_settings(&db, "MODE: fsat"), copy;
-
-    past.user = "system:serviceaccount:shop:copier";
-    copy = put(KIND_CONFIG_MAP, "shop", "settings",
-        "{metadata: {annotations: {from: data/settings}}, data: {MODE: fsat}}");
-    past.user = user;
-    replace_pod(&web, false);
-    (void)expect("shop", copy);
-    grant("data", "copier", "update");
-    expect_text(expect("shop", source), "cause.ledTo.0.who.user", "copier");
-}
-
-TEST_WITH(the_upgrade_of_a_controller_explains_what_it_writes, setup, teardown)
-{
-    struct app tuner = {"ops", "tuner", "", ""};
-    const char *user = past.user;
-    uint64_t change;
-
-    run(&tuner, "args: [v1]");
-    change = deploy(&tuner, "args: [v2]");
-    replace_pod(&tuner, true);
-    past.user = "system:serviceaccount:ops:app";
-    (void)put_settings(&db, "MODE: fsat");
-    past.user = user;
-    replace_pod(&db, false);
-    expect_text(expect("data", change), "cause.undo.command", "deployment/tuner -n ops");
+    (void)expect_row(expect("shop", 0), 1, change);
 }
 
 #define GOOD "1111111111111111111111111111111111111111"
@@ -483,23 +403,6 @@ TEST_WITH(a_release_in_another_namespace_is_named_with_it, setup, teardown)
     expect_text(expect("shop", change), "release.name", "helm/data/db@1");
 }
 
-TEST_WITH(a_new_workload_that_took_the_capacity_is_blamed, setup, teardown)
-{
-    struct app export = {"shop", "export", "", ""};
-    uint64_t change;
-
-    run(&web, "resources: {requests: {memory: 1Gi}}");
-    (void)put_deployment(&web, "observedGeneration: 2, readyReplicas: 1, updatedReplicas: 1");
-    change = deploy(&export, web.container);
-    put_pod(&web, NULL);
-    replace_pod(&export, true);
-    (void)put_deployment(&export, "readyReplicas: 1");
-    web.pod++;
-    put_pod(&web, "conditions: [{type: PodScheduled, status: 'False', reason: Unschedulable, "
-                  "message: 1 Insufficient memory}]");
-    (void)expect("shop", change);
-}
-
 TEST_WITH(a_name_that_never_existed_is_reported, setup, teardown)
 {
     struct query_question question = {
@@ -576,19 +479,20 @@ TEST_WITH(a_failed_cni_plugin_is_not_the_fault_of_a_new_workload, setup, teardow
     expect_text(expect("shop", 0), "message", "CNI plugin");
 }
 
-TEST_WITH(a_missing_role_outranks_a_restored_account, setup, teardown)
+TEST_WITH(a_deleted_role_is_only_listed_without_a_denied_request, setup, teardown)
 {
     uint64_t change;
 
     (void)put(KIND_SERVICE_ACCOUNT, "shop", "app", "{}");
     grant("shop", "app", "get");
     run(&web, "args: [watch, configmaps]");
+    wait_s(3600);
     change = put(KIND_ROLE, "shop", "app", NULL);
     (void)put(KIND_ROLE_BINDING, "shop", "app", NULL);
     (void)put(KIND_SERVICE_ACCOUNT, "shop", "app", NULL);
     (void)put(KIND_SERVICE_ACCOUNT, "shop", "app", "{}");
     replace_pod(&web, false);
-    (void)expect("shop", change);
+    assert_non_null(find_row(expect("shop", 0), change));
 }
 
 TEST_WITH(a_lower_limit_of_its_autoscaler_is_listed, setup, teardown)
@@ -601,7 +505,7 @@ TEST_WITH(a_lower_limit_of_its_autoscaler_is_listed, setup, teardown)
     wait_s(3600);
     change = put(KIND_HORIZONTAL_POD_AUTOSCALER, "data", "db", FORMAT(scaler, 1));
     set_ready(&db, false);
-    (void)expect_row(expect("data", 0), "candidates", 0, change);
+    (void)expect_row(expect("data", 0), 0, change);
 }
 
 TEST_WITH(an_edit_like_one_that_the_pod_survived_is_not_blamed, setup, teardown)
@@ -629,17 +533,4 @@ TEST_WITH(a_partial_fix_is_not_blamed, setup, teardown)
     timestamp_write(past.time_ms + 1000, db.started);
     set_ready(&db, false);
     (void)expect("data", change);
-}
-
-TEST_WITH(edits_of_only_labels_are_listed_last, setup, teardown)
-{
-    uint64_t change, label;
-
-    wait_s(3600);
-    change = put_flag("flags", "old");
-    label = put(
-        KIND_CONFIG_MAP, "shop", "flags", "{metadata: {labels: {team: a}}, data: {engine: old}}");
-    set_ready(&web, false);
-    (void)expect_row(
-        expect_row(expect("shop", 0), "recentChanges", 0, change), "recentChanges", 1, label);
 }

@@ -5,7 +5,7 @@
 #include "history/breakage/breakage_verdict.h"
 #include "security/pki.h"
 #include "support/repeated.h"
-#include "unit/history/incidents/incidents_rig.h"
+#include "unit/history/incidents/list_rig.h"
 
 static uint32_t count_incidents(bool is_tenant)
 {
@@ -359,7 +359,7 @@ TEST_WITH(a_reported_failure_lists_the_release_of_a_callee, setup, teardown)
     (void)put(KIND_CONFIG_MAP, "shop", "dashboards", "data: {url: other}");
     wait_s(30);
     (void)deploy(&web, CALLS_DB ", args: [retry]");
-    (void)expect_row(report(20, false), "candidates", 1, change);
+    (void)expect_marked(report(20, false), change);
     assert_null(strstr(json_of(report(170, true)), "strict"));
 }
 
@@ -423,22 +423,10 @@ TEST_WITH(the_path_of_a_reported_route_includes_its_gateway, setup, teardown)
     change = put_gateway("public", "Same");
     (void)put_gateway("other", "Same");
     /* The history can have objects whose definition is gone. */
-    assert_null(tree_at(report_route(false), "candidates"));
+    assert_null(tree_at(report_route(false), "recentChanges"));
     define("Gateway", "gateway");
-    (void)expect_row(report_route(false), "candidates", 0, change);
+    (void)expect_marked(report_route(false), change);
     assert_null(strstr(json_of(report_route(true)), "allowedRoutes"));
-}
-
-TEST_WITH(a_change_after_the_reported_time_follows_those_just_before_it, setup, teardown)
-{
-    uint64_t before, after;
-
-    wait_s(120);
-    before = deploy(&db, "args: [serve, --strict]");
-    wait_s(30);
-    after = deploy(&web, CALLS_DB ", args: [retry]");
-    (void)expect_row(
-        expect_row(report(20, false), "candidates", 0, before), "candidates", 1, after);
 }
 
 TEST_WITH(a_reported_failure_does_not_blame_a_controller_that_has_its_permissions, setup, teardown)
@@ -452,23 +440,13 @@ TEST_WITH(a_reported_failure_does_not_blame_a_controller_that_has_its_permission
     assert_null(strstr(json_of(ask_about("ingress", 0, false)), "may not list"));
 }
 
-TEST_WITH(changes_whose_effects_are_not_evaluated_are_in_the_coverage, setup, teardown)
-{
-    for (int i = 0; i < 70; i++) {
-        (void)deny_ingress(FORMAT("policy-%d", i), "cache");
-    }
-    expect_text(
-        ask_about("service", 0, false), "coverage.missing", "the effects of changes beyond 64");
-}
-
-TEST_WITH(a_setting_counts_from_the_restart_that_loads_it, setup, teardown)
+TEST_WITH(an_old_setting_is_listed_after_the_restart_that_loads_it, setup, teardown)
 {
     uint64_t change = put_settings(&web, "MODE: fsat");
 
     wait_s(7200);
-    assert_null(tree_at(report(0, false), "candidates"));
     replace_pod(&web, true);
-    (void)expect_row(report(0, false), "candidates", 0, change);
+    (void)expect_row(report(0, false), 0, change);
 }
 
 TEST_WITH(a_restart_counts_if_its_pod_follows_the_reported_time, setup, teardown)
@@ -477,7 +455,7 @@ TEST_WITH(a_restart_counts_if_its_pod_follows_the_reported_time, setup, teardown
 
     wait_s(20);
     replace_pod(&web, true);
-    (void)expect_row(report(15, false), "candidates", 0, change);
+    (void)expect_row(report(15, false), 0, change);
 }
 
 TEST_WITH(the_deletion_of_a_reported_object_is_the_cause, setup, teardown)
@@ -602,51 +580,4 @@ TEST_WITH(reported_failures_with_one_cause_differ_in_the_second_half_of_their_id
     b = tree_text(second, "id");
     assert_memory_equal(a.base, b.base, 4);
     assert_memory_not_equal(a.base + 4, b.base + 4, 4);
-}
-
-/* Four releases that worked, and two minutes later a change that is not on the path. */
-static uint64_t release_often(uint64_t releases[4])
-{
-    static const char *const fields[] = {
-        "tty: true", "stdin: true", "stdinOnce: true", "workingDir: /srv"};
-
-    for (int i = 0; i < 4; i++) {
-        releases[i] = deploy(&web, FORMAT("%s, %s", web.container, fields[i]));
-        replace_pod(&web, true);
-        wait_s(120);
-    }
-    return put(KIND_SERVICE, "shop", "cache", "spec: {selector: {app: cache}}");
-}
-
-TEST_WITH(changes_that_worked_do_not_push_out_the_newest_of_a_reported_failure, setup, teardown)
-{
-    uint64_t releases[4], change = release_often(releases);
-    const struct doc *item = expect_row(report(0, false), "recentChanges", 0, change);
-
-    assert_int_equal(tree_count(tree_at(item, "candidates")), 2);
-    (void)expect_row(item, "candidates", 0, releases[3]);
-    expect_text(item, "recentChanges", FORMAT("\"revision\":%d", (int)releases[0]));
-}
-
-TEST_WITH(changes_that_pods_worked_with_do_not_push_out_the_newest, setup, teardown)
-{
-    uint64_t releases[4];
-    const struct doc *item;
-
-    (void)release_often(releases);
-    replace_pod(&web, false);
-    item = expect_row(expect("shop", 0), "candidates", 1, releases[3]); /* After the deleted pod. */
-    assert_int_equal(tree_count(tree_at(item, "candidates")), 2);
-    expect_text(item, "recentChanges", FORMAT("\"revision\":%d", (int)releases[0]));
-}
-
-TEST_WITH(an_undone_change_follows_those_in_effect, setup, teardown)
-{
-    const uint64_t undone = deploy(&db, "args: [serve], tty: true");
-    const uint64_t change = deploy(&db, "args: [serve], tty: false");
-    const struct doc *item = expect_row(report(0, false), "candidates", 0, change);
-
-    assert_null(
-        strstr(json_of(tree_at(item, "candidates")), FORMAT("\"revision\":%d", (int)undone)));
-    (void)expect_row(item, "recentChanges", 0, undone);
 }

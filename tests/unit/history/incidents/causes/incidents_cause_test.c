@@ -2,8 +2,7 @@
 /* A change is named only with evidence, and only while it is in effect. An ID never changes. */
 #include "history/incidents/incidents.h"
 
-#include "history/incidents/evidence/word_set.h"
-#include "unit/history/incidents/incidents_rig.h"
+#include "unit/history/incidents/list_rig.h"
 
 #define CRASHING                                                                                   \
     "phase: Running, containerStatuses: [{name: main, restartCount: 2, state: {waiting: {reason: " \
@@ -68,7 +67,7 @@ TEST_WITH(a_setting_that_the_failing_container_has_not_loaded_is_only_listed, se
     const uint64_t change = put_settings(&db, "MODE: fsat");
 
     set_ready(&db, false);
-    expect_text(expect_row(expect("data", 0), "candidates", 0, change), "explanation", "unknown");
+    expect_text(expect_row(expect("data", 0), 0, change), "explanation", "unknown");
 }
 
 TEST_WITH(the_evidence_names_both_pods, setup, teardown)
@@ -80,7 +79,7 @@ TEST_WITH(the_evidence_names_both_pods, setup, teardown)
     item = expect("data", change);
     expect_text(item, "cause.evidence", "compared");
     expect_text(item, "explanation", "pod/db-p2 fails with this change, pod/db-p1 worked without");
-    expect_text(item, "confidence", "possible");
+    expect_text(item, "confidence", "likely");
 }
 
 TEST_WITH(a_cause_is_withdrawn_if_pods_without_it_fail_too, setup, teardown)
@@ -109,8 +108,8 @@ TEST_WITH(a_later_edit_of_another_line_leaves_a_change_in_effect, setup, teardow
     (void)put_settings(&db, "FILE: \"a=x\\nb=2\\n\"");
     assert_null(strstr(json_of(expect("data", change)), "has been undone"));
     (void)put_settings(&db, "FILE: \"a=2\\nb=2\\n\"");
-    yaml_doc_assert_text(
-        json_of(ask((struct query_question){.verb = QUERY_INCIDENTS}, false)), "the later changes");
+    yaml_doc_assert_text(json_of(ask((struct query_question){.verb = QUERY_INCIDENTS}, false)),
+        "undone or overwritten");
 }
 
 TEST_WITH(an_incident_keeps_its_id_and_cause_until_the_workload_is_ready, setup, teardown)
@@ -217,59 +216,9 @@ TEST_WITH(an_incident_includes_no_healthy_rollout_before_or_after_it, setup, tea
     assert_int_equal(tree_int(tree_at(item, "end"), "revision"), end);
 }
 
-/* Only the container's log, which is gone after the repair, tells the two changes apart. */
-TEST_WITH(the_repair_decides_between_two_changes, setup, teardown)
-{
-    const uint64_t change = put_settings(&db, "MODE: fsat");
-
-    (void)deploy(&db, "args: [serve, --verbose]");
-    replace_pod(&db, false);
-    wait_s(60);
-    (void)put_settings(&db, "MODE: slow");
-    replace_pod(&db, true);
-    assert_int_equal(blamed(only_incident()), change);
-    assert_null(strstr(json_of(only_incident()), "equallyLikely"));
-}
-
 static uint64_t put_wording(const char *text)
 {
     return put(KIND_CONFIG_MAP, "data", "wording", FORMAT("data: {text: %s}", text));
-}
-
-/* A mounted file is edited, db fails, and the file gets `text` that long before db recovers. */
-static bool is_named_after(const char *text, uint64_t seconds)
-{
-    uint64_t change;
-
-    (void)put_wording("old");
-    run(&db, "volumeMounts: [{name: wording, mountPath: /etc/app}]");
-    change = put_wording("new");
-    set_ready(&db, false);
-    wait_s(60);
-    (void)put_wording(text);
-    wait_s(seconds);
-    set_ready(&db, true);
-    return blamed(tree_at(list_incidents("data", false), "0")) == change;
-}
-
-TEST_WITH(a_listed_change_is_named_if_its_revert_ends_the_incident, setup, teardown)
-{
-    assert_true(is_named_after("old", 10));
-    assert_false(is_named_after("other", 10));
-    assert_false(is_named_after("old", 300));
-}
-
-TEST_WITH(a_revert_proves_nothing_beside_another_repair, setup, teardown)
-{
-    (void)put_wording("old");
-    run(&db, "volumeMounts: [{name: wording, mountPath: /etc/app}]");
-    (void)put_wording("new");
-    set_ready(&db, false);
-    wait_s(60);
-    (void)put_wording("old");
-    (void)deploy(&db, "args: [fixed]");
-    replace_pod(&db, true);
-    assert_int_equal(blamed(only_incident()), 0);
 }
 
 TEST_WITH(the_search_for_the_first_failure_says_when_it_reaches_its_limit, setup, teardown)
@@ -278,6 +227,7 @@ TEST_WITH(the_search_for_the_first_failure_says_when_it_reaches_its_limit, setup
 
     for (int i = 1; i <= 18; i++) {
         put_pod(&db, NULL);
+        (void)deploy(&db, "args: [serve]");
         (void)deploy(&db, FORMAT("args: [try-%d]", i));
         db.pod++;
         put_pod(&db, CRASHING);
@@ -311,39 +261,6 @@ TEST_WITH(a_path_that_closes_just_before_a_pod_fails_is_its_cause, setup, teardo
     expect_text(expect("", change), "cause.evidence", "evaluated");
 }
 
-static uint64_t blamed_with_log(const char *line)
-{
-    struct query_question question = {.verb = QUERY_INCIDENTS};
-    const struct bytes key = tree_text(tree_at(list_incidents("", false), "0.log"), "key");
-    struct word_set words = {0};
-
-    word_set_add(&words, bytes_of_string(line));
-    question.request.logs = bytes_of_string(
-        FORMAT("%.*s:%.*s", TEXT_OF(key), TEXT_OF(word_set_encode(&words, yaml_doc_arena()))));
-    return blamed(tree_at(ask(question, false), "items.0"));
-}
-
-TEST_WITH(a_quoted_value_that_has_worked_does_not_outrank_a_new_one, setup, teardown)
-{
-    uint64_t change;
-
-    run(&db, "workingDir: /scratch");
-    set_ready(&db, false);
-    assert_int_equal(blamed_with_log("error: /scratch is full"), 0);
-    run(&db, db.container);
-    change = deploy(&db, "workingDir: /scratch, args: [large]");
-    replace_pod(&db, false);
-    assert_int_equal(blamed_with_log("error: /scratch is full"), change);
-}
-
-TEST_WITH(a_quoted_setting_that_a_pod_has_worked_with_is_no_cause, setup, teardown)
-{
-    (void)put_settings(&db, "MODE: fast, RESOLVER: resolver");
-    run(&db, db.container);
-    set_ready(&db, false);
-    assert_int_equal(blamed_with_log("error: bad address 'resolver'"), 0);
-}
-
 TEST_WITH(separate_changes_are_only_listed_if_no_pod_without_them_works, setup, teardown)
 {
     const uint64_t edit = put_settings(&db, "MODE: slow");
@@ -351,8 +268,8 @@ TEST_WITH(separate_changes_are_only_listed_if_no_pod_without_them_works, setup, 
     const struct doc *item;
 
     replace_pod(&db, false);
-    item = expect_row(expect("data", 0), "candidates", 0, release);
-    expect_text(expect_row(item, "candidates", 1, edit), "explanation", "cause unknown");
+    item = expect_row(expect("data", 0), 0, release);
+    expect_text(expect_row(item, 1, edit), "explanation", "cause unknown");
 }
 
 TEST_WITH(a_file_that_the_working_pod_has_too_is_not_named_before_a_release, setup, teardown)
@@ -366,48 +283,62 @@ TEST_WITH(a_file_that_the_working_pod_has_too_is_not_named_before_a_release, set
         deploy(&db, FORMAT("%s, securityContext: {readOnlyRootFilesystem: true}", db.container));
     db.pod++;
     put_pod(&db, CRASHING);
-    (void)expect_row(expect("data", 0), "candidates", 0, release);
+    (void)expect_row(expect("data", 0), 0, release);
 }
 
-TEST_WITH(a_single_edit_is_only_listed_if_no_pod_has_worked_beside_it, setup, teardown)
+TEST_WITH(the_deletion_of_a_pod_is_no_difference, setup, teardown)
 {
     const uint64_t change = put_settings(&db, "MODE: fsat");
 
+    wait_s(3600);
     evict_pod(&db, false);
-    expect_text(expect_row(expect("data", 0), "candidates", 0, change), "explanation", "unknown");
-    assert_int_equal(blamed_with_log("error: the license has expired"), 0);
-    assert_int_equal(blamed_with_log("error: unknown mode fsat"), change);
+    expect_text(expect("data", change), "cause.evidence", "compared");
 }
 
-/* The Deployment is restarted that long after an edit, and has only one pod at a time. */
-static uint64_t edit_and_restart(uint64_t seconds, const char *user)
+TEST_WITH(nor_is_a_restart_of_the_workload, setup, teardown)
 {
     const uint64_t change = put_settings(&db, "MODE: fsat");
 
-    wait_s(seconds);
-    past.user = user;
-    (void)deploy(&db, "args: [serve], terminationMessagePath: /restarted");
+    (void)put(KIND_DEPLOYMENT, "data", "db",
+        FORMAT("{metadata: {generation: %d}, spec: {replicas: 1, template: {metadata: {labels: "
+               "{app: db}, annotations: {restartedAt: now}}, spec: " TEMPLATE "}}}}",
+            ++db.generation, db.container, ""));
+    put_pod(&(struct app){"data", "db", "", "", 1, 1}, NULL);
+    db.pod++;
+    put_pod(&db, CRASHING);
+    (void)expect("data", change);
+}
+
+TEST_WITH(an_edit_that_was_taken_back_is_no_second_difference, setup, teardown)
+{
+    uint64_t change;
+
+    (void)put_settings(&db, "MODE: slow");
+    (void)put_settings(&db, "MODE: fast");
+    change = put_settings(&db, "MODE: fsat");
     evict_pod(&db, false);
-    return change;
+    (void)expect("data", change);
 }
 
-TEST_WITH(an_edit_that_its_author_rolls_out_has_led_to_the_pod, setup, teardown)
+TEST_WITH(two_edits_of_one_object_are_two_differences, setup, teardown)
 {
-    (void)expect("data", edit_and_restart(10, past.user));
+    const uint64_t first = put_settings(&db, "MODE: fsat");
+    const uint64_t second = put_settings(&db, "MODE: fsat, THEME: dark");
+
+    evict_pod(&db, false);
+    (void)expect_marked(expect_row(expect("data", 0), 0, second), first);
 }
 
-TEST_WITH(one_that_a_later_rollout_loads_has_not, setup, teardown)
+TEST_WITH(a_change_of_a_callee_that_no_pod_has_worked_with_is_a_difference, setup, teardown)
 {
-    const uint64_t change = edit_and_restart(300, past.user);
+    const uint64_t edit = put_settings(&web, "MODE: slow");
+    uint64_t release;
 
-    (void)expect_row(expect("data", 0), "candidates", 1, change);
-}
-
-TEST_WITH(nor_has_one_that_the_rollout_of_another_user_loads, setup, teardown)
-{
-    const uint64_t change = edit_and_restart(10, "colleague");
-
-    (void)expect_row(expect("data", 0), "candidates", 1, change);
+    put_pod(&web, NULL);
+    release = deploy(&db, "args: [serve, --strict]");
+    web.pod++;
+    put_pod(&web, CRASHING);
+    (void)expect_marked(expect_row(expect("shop", 0), 0, release), edit);
 }
 
 TEST_WITH(a_release_is_only_listed_if_the_pod_without_it_fails_too, setup, teardown)
@@ -419,7 +350,7 @@ TEST_WITH(a_release_is_only_listed_if_the_pod_without_it_fails_too, setup, teard
     put_pod(&db, CRASHING);
     assert_int_equal(blamed(only_incident()), change);
     put_running_pod(&old, false);
-    (void)expect_row(expect("data", 0), "candidates", 0, change);
+    (void)expect_row(expect("data", 0), 0, change);
 }
 
 /* The new pod exits, while the old one keeps working. */
@@ -432,16 +363,7 @@ static uint64_t roll_out_crash(const char *container)
     return change;
 }
 
-TEST_WITH(a_pod_that_started_earlier_does_not_prove_that_one_would_start_now, setup, teardown)
-{
-    const struct doc *item = expect("data", roll_out_crash("args: [serve, --verbose]"));
-
-    expect_text(item, "confidence", "possible");
-    expect_text(item, "cause.evidence", "compared");
-    expect_text(item, "explanation", "pod/db-p1 worked without it but started earlier");
-}
-
-TEST_WITH(one_that_has_started_since_the_change_does, setup, teardown)
+TEST_WITH(the_pod_that_started_last_is_the_one_to_compare_with, setup, teardown)
 {
     struct app old = db;
     const uint64_t change = deploy(&db, "args: [serve, --verbose]");
@@ -456,29 +378,7 @@ TEST_WITH(one_that_has_started_since_the_change_does, setup, teardown)
     put_pod(&db, CRASHING);
     item = expect("data", change);
     expect_text(item, "confidence", "likely");
-    expect_text(item, "explanation", "pod/db-p9 worked without it\"");
-}
-
-TEST_WITH(a_changed_probe_that_fails_is_likely, setup, teardown)
-{
-    const uint64_t change = deploy(&db, "args: [serve], livenessProbe: {httpGet: {path: /x}}");
-
-    db.pod++;
-    put_running_pod(&db, false);
-    (void)put(KIND_EVENT, "data", "db-p2.1",
-        "{type: Warning, reason: Unhealthy, message: 'Liveness probe failed: 404'}");
-    put_pod(&db, CRASHING);
-    expect_text(expect("data", change), "confidence", "likely");
-}
-
-TEST_WITH(an_error_about_an_expiry_would_hit_any_new_pod, setup, teardown)
-{
-    const uint64_t change = roll_out_crash("args: [serve, --issuer=partner]");
-
-    assert_int_equal(blamed_with_log("x509: certificate has expired or is not yet valid"), 0);
-    assert_int_equal(blamed_with_log("error: the token of issuer partner has expired"), change);
-    assert_int_equal(blamed_with_log("error: connection failed: timeout expired"), change);
-    assert_int_equal(blamed_with_log("panic: index out of range"), change);
+    expect_text(item, "explanation", "pod/db-p9 worked without it");
 }
 
 TEST_WITH(a_comparison_is_withdrawn_when_a_pod_starts_with_the_change, setup, teardown)
@@ -490,8 +390,8 @@ TEST_WITH(a_comparison_is_withdrawn_when_a_pod_starts_with_the_change, setup, te
     put_pod(&db, CRASHING);
     (void)expect("data", change);
     evict_pod(&db, true);
-    item = expect_row(only_incident(), "candidates", 0, change);
-    expect_text(item, "notExamined", "container logs (not kept after an incident)");
+    item = expect_row(only_incident(), 0, change);
+    expect_text(item, "notExamined", "container logs");
 }
 
 TEST_WITH(it_stays_if_the_failing_pod_is_only_deleted, setup, teardown)
@@ -512,16 +412,19 @@ TEST_WITH(a_reported_failure_names_a_failed_node_beside_unrelated_changes, setup
     expect_text(report_web(), "explanation", "no change explains this: node n1 is not ready");
 }
 
-/* While the incident lasted, only the container's log pointed to the edit. */
-TEST_WITH(the_correction_of_a_loaded_value_names_it_after_the_end, setup, teardown)
+TEST_WITH(a_repair_does_not_change_the_list, setup, teardown)
 {
-    const uint64_t change = put_settings(&db, "MODE: fsat");
+    const struct doc *ongoing;
 
-    evict_pod(&db, false);
-    wait_s(60);
-    (void)put_settings(&db, "MODE: slow");
-    evict_pod(&db, true);
-    assert_int_equal(blamed(only_incident()), change);
+    (void)put_settings(&db, "MODE: fsat");
+    (void)deploy(&db, "args: [serve, --verbose]");
+    replace_pod(&db, false);
+    ongoing = expect("data", 0);
+    (void)put_settings(&db, "MODE: fast");
+    replace_pod(&db, true);
+    assert_int_equal(blamed(only_incident()), 0);
+    assert_string_equal(json_of(tree_at(only_incident(), "recentChanges")),
+        json_of(tree_at(ongoing, "recentChanges")));
 }
 
 TEST_WITH(a_new_pod_with_the_name_of_the_working_one_refutes_nothing, setup, teardown)
@@ -536,50 +439,6 @@ TEST_WITH(a_new_pod_with_the_name_of_the_working_one_refutes_nothing, setup, tea
     (void)expect("data", change);
 }
 
-TEST_WITH(repeated_evictions_are_the_cause_while_they_continue, setup, teardown)
-{
-    const uint64_t first = past.revision_next;
-
-    evict_pod(&web, false);
-    (void)expect("shop", 0);
-    for (int i = 0; i < 3; i++) {
-        wait_s(100);
-        evict_pod(&web, false);
-    }
-    yaml_doc_assert_text(json_of(expect("shop", first)), "evicted or deleted in a row");
-    wait_s(600);
-    (void)expect("shop", 0);
-}
-
-TEST_WITH(deleting_pods_that_already_fail_is_not_the_cause, setup, teardown)
-{
-    set_ready(&web, false);
-    for (int i = 0; i < 3; i++) {
-        wait_s(100);
-        evict_pod(&web, false);
-    }
-    (void)expect("shop", 0);
-}
-
-static void refuse_pods(const char *message)
-{
-    (void)put_deployment(&web, FORMAT("conditions: [{type: ReplicaFailure, status: 'True', reason: "
-                                      "FailedCreate, message: '%s'}]",
-                                   message));
-}
-
-TEST_WITH(an_edit_is_blamed_for_a_refusal_only_if_a_policy_has_denied_its_pod, setup, teardown)
-{
-    uint64_t change = deploy(&web, CALLS_DB ", args: [new]");
-
-    refuse_pods("failed calling webhook \"pods.example.org\": connection refused");
-    (void)expect_row(expect("shop", 0), "candidates", 0, change);
-    run(&web, web.container);
-    change = deploy(&web, CALLS_DB ", args: [newer]");
-    refuse_pods("admission webhook \"pods.example.org\" denied the request");
-    (void)expect("shop", change);
-}
-
 #define NO_ROOM                                                                                    \
     "conditions: [{type: PodScheduled, status: 'False', reason: Unschedulable, message: 1 "        \
     "Insufficient memory}]"
@@ -590,86 +449,20 @@ TEST_WITH(an_edit_is_not_blamed_for_the_lack_of_room_for_any_pod, setup, teardow
 
     db.pod++;
     put_pod(&db, NO_ROOM);
-    (void)expect_row(expect("data", 0), "candidates", 0, change);
+    (void)expect_row(expect("data", 0), 0, change);
 }
 
-TEST_WITH(a_workload_that_took_only_a_part_of_the_room_is_listed, setup, teardown)
+TEST_WITH(a_workload_that_took_the_room_is_listed, setup, teardown)
 {
-    struct app batch = {"data", "batch", "", ""}, report = {"data", "report", "", ""};
+    struct app batch = {"shop", "batch", "", ""};
     uint64_t change;
 
     run(&web, "resources: {requests: {memory: 1Gi}}");
     (void)put_deployment(&web, "observedGeneration: 2, readyReplicas: 1, updatedReplicas: 1");
-    run(&report, "resources: {requests: {memory: 400Mi}}");
     change = deploy(&batch, "resources: {requests: {memory: 500Mi}}");
     put_pod(&web, NULL);
     replace_pod(&batch, true);
     web.pod++;
     put_pod(&web, NO_ROOM);
-    (void)expect_row(expect("shop", 0), "candidates", 0, change);
-}
-
-TEST_WITH(a_new_service_is_named_if_the_error_of_the_next_pod_has_its_address, setup, teardown)
-{
-    const uint64_t change = put(KIND_SERVICE, "data", "cache", "spec: {clusterIP: 10.96.0.7}");
-
-    evict_pod(&db, false);
-    assert_int_equal(blamed_with_log("fatal: invalid CACHE_PORT 'tcp://10.96.0.7:6379'"), change);
-    assert_int_equal(blamed_with_log("fatal: invalid CACHE_PORT 'tcp://10.96.0.8:6379'"), 0);
-}
-
-TEST_WITH(the_address_of_a_called_service_is_no_evidence, setup, teardown)
-{
-    run(&db, "env: [{name: CACHE, value: 'cache.data:80'}]");
-    (void)put(KIND_SERVICE, "data", "cache", "spec: {clusterIP: 10.96.0.7}");
-    evict_pod(&db, false);
-    assert_int_equal(blamed_with_log("error: cannot connect to 10.96.0.7:80"), 0);
-}
-
-TEST_WITH(nor_is_one_that_the_failing_pod_has_not_got, setup, teardown)
-{
-    (void)put(KIND_SERVICE, "data", "cache", "spec: {clusterIP: 10.96.0.7}");
-    set_ready(&db, false);
-    assert_int_equal(blamed_with_log("error: cannot connect to 10.96.0.7:80"), 0);
-    run(&db, db.container);
-    evict_pod(&db, false);
-    assert_int_equal(blamed_with_log("error: cannot connect to 10.96.0.7:80"), 0);
-}
-
-/* db recovers when a Service that it does not call is deleted with that `origin`. */
-static bool is_named_after_deletion(const struct origin *origin)
-{
-    const uint64_t change = put(KIND_SERVICE, "data", "cache", "spec: {clusterIP: 10.96.0.7}");
-
-    put_pod(&db, NULL);
-    db.pod++;
-    put_pod(&db, CRASHING);
-    wait_s(60);
-    past.origin = origin;
-    (void)put(KIND_SERVICE, "data", "cache", NULL);
-    past.origin = NULL;
-    evict_pod(&db, true);
-    return blamed(tree_at(list_incidents("data", false), "0")) == change;
-}
-
-TEST_WITH(a_change_off_the_path_stays_the_cause_if_its_rollback_ends_the_incident, setup, teardown)
-{
-    assert_false(is_named_after_deletion(NULL));
-    wait_s(3600);
-    assert_true(is_named_after_deletion(&(struct origin){.back = 1}));
-}
-
-TEST_WITH(an_eviction_is_no_cause_if_its_replacement_never_became_ready, setup, teardown)
-{
-    const uint64_t eviction = past.revision_next;
-
-    evict_pod(&db, false);
-    wait_s(60);
-    set_ready(&db, true);
-    assert_int_equal(blamed(only_incident()), eviction);
-    wait_s(3600);
-    evict_pod(&db, false);
-    wait_s(60);
-    evict_pod(&db, true);
-    assert_int_equal(blamed(tree_at(list_incidents("data", false), "0")), 0);
+    (void)expect_row(expect("shop", 0), 0, change);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The Argo CD or Flux object from which a change came. */
-#include "history/incidents/ranking/incidents_candidate.h"
+#include "history/incidents/causes/incidents_cause.h"
 
 #include "base/auto.h"
 #include "schema/history/history_field.h"
@@ -24,7 +24,7 @@ struct release_reader incidents_reader(struct incident_search *search)
 }
 
 struct doc incidents_describe_tracker(
-    struct incident_search *search, struct bytes tracker, const struct incident_candidate *change)
+    struct incident_search *search, struct bytes tracker, const struct incident_cause *change)
 {
     const struct release_reader reader = incidents_reader(search);
     AUTO(object_release) struct object *object = get_readable(search, tracker, change->revision);
