@@ -568,6 +568,19 @@ static void on_hook_ended(void *data, enum err result, const char *text)
     pod_worker_fail_later(worker, POD_INPUT_HOOKED, call->container, &error, NULL);
 }
 
+/* A hook has no time limit, so one of the container's previous attempt may still be waiting. */
+static void abandon_hook(struct pod_worker *worker, uint32_t container)
+{
+    for (struct list *link = worker->calls.next; link != &worker->calls; link = link->next) {
+        struct pod_call *call = LIST_ITEM(link, struct pod_call, link);
+
+        if (call->handler != NULL && call->container == container && !call->is_done) {
+            pod_worker_end_call(call);
+            return;
+        }
+    }
+}
+
 void pod_worker_run_hook(struct pod_worker *worker, enum pod_order_kind kind, uint32_t container)
 {
     const struct pod_spec_container *spec = &worker->copy->spec.containers[container];
@@ -585,6 +598,7 @@ void pod_worker_run_hook(struct pod_worker *worker, enum pod_order_kind kind, ui
         .on_ended = on_hook_ended,
         .data = call};
 
+    abandon_hook(worker, container);
     if (call == NULL || handler_create(&options, &call->handler) != ERR_OK) {
         pod_worker_end_call(call);
         pod_worker_fail_later(worker, POD_INPUT_HOOKED, container, &error, NULL);

@@ -143,6 +143,22 @@ TEST_WITH(a_post_start_hook_has_no_time_limit, setup, teardown)
     assert_int_equal(*runtime_paper_calls(paper, RUNTIME_PAPER_EXEC), 1);
 }
 
+TEST_WITH(hooks_of_earlier_attempts_do_not_pile_up, setup, teardown)
+{
+    unsigned hooks = 0;
+
+    start(POD("", "\"lifecycle\":{\"postStart\":{\"sleep\":{\"seconds\":9999}}}"));
+    for (int i = 0; i < 3; i++) {
+        runtime_paper_exit(paper, pod_worker_life(worker)->containers[0].id, 1, 0, false);
+        child_rig_run(&rig, 100000);
+    }
+    assert_int_equal(*runtime_paper_calls(paper, RUNTIME_PAPER_CONTAINER_START), 4);
+    for (struct list *link = worker->calls.next; link != &worker->calls; link = link->next) {
+        hooks += LIST_ITEM(link, struct pod_call, link)->handler != NULL;
+    }
+    assert_int_equal(hooks, 1);
+}
+
 TEST_WITH(a_default_liveness_probe_kills_after_30_seconds, setup, teardown)
 {
     exit_code = 1;
