@@ -36,6 +36,9 @@ class Actions:
         self.operator, self.issuer, self.balancer = (
             cluster.service_account(name, name + "/v1")
             for name in ("widget-operator", "cert-manager", "balancer"))
+        # The real program also writes the status of its Certificates.
+        cluster.patch(Key("ServiceAccount", "kube-system", "cert-manager"),
+                      metadata={"annotations": {"reckon.dev/operator": "true"}})
         self.record = Record(cluster, self.operator)
         common = catalog.common() + [catalog.Template(
             {"kind": "Namespace", "metadata": {"name": name}}) for name in NAMESPACES]

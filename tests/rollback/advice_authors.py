@@ -30,20 +30,37 @@ def annotation_of_an_account(user):
     expect("annotations" not in user.cluster.find(user.account)["metadata"], "no annotation")
 
 
-@follows("may be an operator or a pipeline: name the object to roll it back")
-def account_that_writes_only_secrets(user):
+@follows("Choose between --include-author and --exclude-author", "To undo these changes: ",
+         "To keep them: ")
+def account_that_has_changed_a_secret(user):
+    def value():
+        return user.cluster.find(secret)["data"]["tls.key"]
+
+    def answer(pattern):
+        good = user.break_settings()
+        user.cluster.patch(secret, writer, data={"tls.key": "bmV3"})
+        user.post({"to": good}, code=409)
+        user.roll_back(good, "--partial", fails=True)
+        expect(colour(user, user.settings) == "red", "nothing has changed")
+        user.run(user.printed(pattern))
+        user.printed("(Done, in one entry)")
+        user.expect_restored()
+        return good
+
     writer = user.cluster.service_account("vault", "sync")
-    secret = user.create("Secret", "password", data={"k": "b2xk"})
-    good = user.break_settings()
-    user.cluster.patch(secret, writer, data={"k": "bmV3"})
-    user.roll_back(good, fails=True)
-    expect(colour(user, user.settings) == "red", "nothing has changed")
-    user.roll_back(good, user.printed(r"the change with (\S+)"), user.printed(r"(\S+) may be an"))
-    user.expect_restored()
-    expect(user.cluster.find(secret)["data"] == {"k": "bmV3"}, "the new value stays")
-    user.roll_back(good, fails=True)
+    secret = user.create("Secret", "site", type="kubernetes.io/tls",
+                         data={"tls.crt": "", "tls.key": "b2xk"})
+    answer("To undo these changes: (.*)")
+    expect(value() == "b2xk", "the former value")
+    good = answer("To keep them: (.*)")
+    expect(value() == "bmV3", "the new value stays")
     user.reckon("rollback", secret, "--to", good)
-    expect(user.cluster.find(secret)["data"] == {"k": "b2xk"}, "the former value")
+    expect(value() == "b2xk", "a named Secret needs no answer")
+    good = user.mark()
+    user.cluster.patch(user.settings, writer, data={"colour": "red"})
+    user.roll_back(good)
+    user.expect_restored()
+    user.post({"to": good, "includeAuthors": ["a"], "excludeAuthors": ["a"]}, code=400)
 
 
 @follows()
@@ -56,8 +73,8 @@ def operator_without_a_status_subresource(user):
     good = user.break_settings()
     user.cluster.patch(secret, operator, data={"k": "bmV3"})
     user.cluster.patch(widget, operator, spec={"instances": 7}, status={"phase": "New"})
-    user.roll_back(good, "--dry-run")
-    user.printed("(Undoes the changes of .*:keyring)")
+    user.roll_back(good, "--dry-run", fails=True)
+    user.printed("(:keyring has changed a Secret)")
     user.cluster.patch(widget, operator, status={"phase": "Rotated"})
     user.roll_back(good)
     user.expect_restored()

@@ -91,3 +91,45 @@ def revert_with_partial_permissions(user):
     user.repeat_with(r"or add (\S+)")
     user.printed("(Partly reverted)")
     user.expect_restored()
+
+
+@follows()
+def revision_and_session_in_the_api(user):
+    def post(code=200, **request):
+        return user.cluster.client.ask("POST", "/record/rollback", request, codes=[code])
+
+    user.break_settings()
+    bad = last_revision(user)
+    for field in ("to", "until", "session", "release", "changes"):
+        post(400, revision=bad, **{field: "1"})
+    post(400, revision="1")
+    post(400, session="")
+    post(400, session="many", onlyGone=True)
+    post(404, session="unknown")
+    post(409, revision=bad, namespace="default", enforceNamespace=True)
+    post(revision=bad)
+    user.expect_restored()
+    expect(not post(revision=bad)["changes"], "it is undone already")
+    for number in range(300):
+        user.cluster.client.ask(
+            "POST", user.cluster.path(user.key("ConfigMap", "")),
+            {"metadata": {"name": "many-%d" % number}}, headers={"Kubectl-Session": "many"})
+    expect(len(post(session="many")["changes"]) == 300, "the whole command is undone")
+    expect("many-" not in str(user.cluster.find(user.key("ConfigMap", ""))), "none is left")
+
+
+@follows()
+def wait_for_a_custom_resource(user):
+    def report(status):
+        user.cluster.patch(widget, subresource="/status",
+                           status={"conditions": [{"type": "Ready", "status": status}]})
+
+    widget = user.widget()
+    good = user.mark()
+    user.cluster.patch(widget, spec={"instances": 7})
+    report("False")
+    for _ in range(2):  # The second command has nothing to change.
+        user.roll_back(good, "--timeout 1", fails=True)
+        user.printed("(Not ready: widget/main .*: Ready=False)")
+    report("True")
+    user.reckon("rollback", widget, "--to", good, "--wait")

@@ -91,6 +91,9 @@ class Case:
         self.api.ask("POST", "/api/v1/namespaces", {"metadata": {"name": self.namespace}})
         self.pipeline = self.account("deployer", "our-deployer/2")
         self.operator = self.account("issuer", "kubectl/v1.34.3")
+        self.api.ask(
+            "PATCH", "/api/v1/namespaces/default/serviceaccounts/issuer-" + self.namespace,
+            {"metadata": {"annotations": {"reckon.dev/operator": "true"}}})
         self.api.ask("POST", self.path("ServiceAccount"), {"metadata": {"name": "bot"}})
         self.values, self.steps, self.tokens, self.releases = {}, [], {}, 0
         self.key, self.token_created = None, 0

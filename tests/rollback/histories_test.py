@@ -112,6 +112,10 @@ class History:
         if request.is_remote:
             connection += " --apply-to " + self.cluster.kubeconfig
         code, output = self.cluster.run(command + connection)
+        if code != 0 and "kube-system:pipeline has changed a Secret" in output:
+            command += " --include-author system:serviceaccount:kube-system:pipeline"
+            self.counts["with --include-author"] += 1
+            code, output = self.cluster.run(command + connection)
         if code != 0 and "--replace" in output:
             command += " --replace"
             self.counts["with --replace"] += 1

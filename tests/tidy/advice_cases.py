@@ -22,7 +22,7 @@ USAGE_ERROR = re.compile(r"cannot be combined|requires --|is required|\bexpected
 NOT_ADVICE = ["that you may not get", "--apply-to needs a mirror",
               "an object that you may not get",
               # Parts of the commands that a dry run prints.
-              "%.*s --until %lld", "%.*s --exclude %.*s"]
+              "%.*s --until %lld"]
 # Advice that no case follows, and why.
 NOT_FOLLOWED = {"not all changes are shown": "needs a client that runs out of memory"}
 

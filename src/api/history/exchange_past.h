@@ -104,6 +104,11 @@ void exchange_run_query(struct exchange *exchange, struct core_inquiry *inquiry,
 /* GET /record/history, diff, blame and why: the history queries. */
 void exchange_tell(struct exchange *exchange);
 
+/* Run a query of /record/history with the user's permissions on objects. `on_step` is as for
+ * exchange_run_query(), but runs only after a success. A failure gets its response here. */
+void exchange_ask_history(struct exchange *exchange, const struct history_request *request,
+    void (*on_step)(struct exchange *exchange));
+
 /* GET /record/log/: checkpoints of the log, and proofs of its entries. */
 void exchange_prove(struct exchange *exchange);
 

@@ -39,6 +39,7 @@ struct inquiry {
     bool reads_any_kind;        /* Even one that a restore removed, on a read-only copy. */
     bool shows_values;          /* The query asks for the values of Secrets. */
     struct object_key recorded; /* The Secrets that it is audited for; no resource: none. */
+    exchange_step_fn on_success;
 };
 
 /* -- Authorization ----------------------------------------------------------------------------- */
@@ -336,7 +337,15 @@ static bool check_plan_start(struct exchange *exchange, const struct query_quest
         (unsigned long long)origin.revision);
 }
 
-void exchange_tell(struct exchange *exchange)
+static void on_answered(struct exchange *exchange)
+{
+    const struct inquiry *inquiry = (const void *)exchange->past.inquiry;
+
+    (inquiry->core.result == ERR_OK ? inquiry->on_success : answer)(exchange);
+}
+
+static void ask(struct exchange *exchange, enum query_verb verb,
+    const struct history_request *request, exchange_step_fn on_success)
 {
     const struct rbac_action actors = read_actors_action();
     struct inquiry *inquiry = arena_alloc(&exchange->arena, sizeof *inquiry);
@@ -348,7 +357,7 @@ void exchange_tell(struct exchange *exchange)
     }
     view_release(&exchange->view);
     exchange->view = view_ref(exchange->shared->window.view);
-    *inquiry = (struct inquiry){.core.types = exchange->view};
+    *inquiry = (struct inquiry){.core.types = exchange->view, .on_success = on_success};
     find_min_revisions(exchange, inquiry);
     inquiry->min_revisions =
         arena_alloc_array(&exchange->arena, inquiry->count, sizeof *inquiry->min_revisions);
@@ -356,10 +365,8 @@ void exchange_tell(struct exchange *exchange)
         exchange_fail_err(exchange, ERR_NO_MEMORY);
         return;
     }
-    inquiry->core.question =
-        (struct query_question){.verb = query_verb_find(exchange->route.document),
-            .request = *exchange->past.request,
-            .objects = GET(&exchange->doc, ObjectList.items)};
+    inquiry->core.question = (struct query_question){
+        .verb = verb, .request = *request, .objects = GET(&exchange->doc, ObjectList.items)};
     if (query_question_resolve(
             &inquiry->core.question, exchange->view, &inquiry->subject, &error) != ERR_OK) {
         exchange_bad_request(exchange, "%s", error.text);
@@ -386,7 +393,18 @@ void exchange_tell(struct exchange *exchange)
     inquiry->core.now_ms = env_wall_ms(exchange->shared->env);
     inquiry->core.roots = exchange->shared->seal_keys.base;
     buffer_init(&inquiry->core.answer, RESPONSE_MAX);
-    exchange_run_query(exchange, &inquiry->core, answer);
+    exchange_run_query(exchange, &inquiry->core, on_answered);
+}
+
+void exchange_tell(struct exchange *exchange)
+{
+    ask(exchange, query_verb_find(exchange->route.document), exchange->past.request, answer);
+}
+
+void exchange_ask_history(
+    struct exchange *exchange, const struct history_request *request, exchange_step_fn on_step)
+{
+    ask(exchange, QUERY_HISTORY, request, on_step);
 }
 
 /* -- Proofs ------------------------------------------------------------------------------------ */

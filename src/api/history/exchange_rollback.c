@@ -199,7 +199,7 @@ static void decide(struct exchange *exchange)
 
     if (!exchange->is_dry_run && rollback->plan.refused > 0) {
         exchange_rollback_fail_refused(exchange);
-    } else if (!exchange->is_dry_run && exchange_rollback_refuses_partial(rollback) != NULL) {
+    } else if (!exchange->is_dry_run && exchange_rollback_refusal(exchange).size > 0) {
         exchange_rollback_fail_partial(exchange);
     } else if (!exchange->is_dry_run && has_unapproved_loss(rollback)) {
         exchange_rollback_fail_data_loss(exchange);
@@ -668,9 +668,9 @@ static void choose_and_start(struct exchange *exchange)
     exchange_rollback_choose_version(exchange, exchange_rollback_start);
 }
 
-void exchange_roll_back(struct exchange *exchange)
+static void on_request_complete(struct exchange *exchange)
 {
-    if (!exchange_rollback_init(exchange) || !exchange_rollback_read_request(exchange) ||
+    if (!exchange_rollback_read_request(exchange) ||
         !exchange_rollback_authorize_scope(exchange, NULL)) {
         return;
     }
@@ -679,4 +679,20 @@ void exchange_roll_back(struct exchange *exchange)
         exchange, exchange->past.back.rollback->scan.history.release.name.size > 0
                       ? exchange_rollback_start_release
                       : choose_and_start);
+}
+
+void exchange_roll_back(struct exchange *exchange)
+{
+    const struct doc *request;
+
+    if (!exchange_rollback_init(exchange) || !exchange_rollback_decode_request(exchange)) {
+        return;
+    }
+    request = &exchange->past.back.rollback->request;
+    if (HAS(request, RollbackRequest.readiness)) {
+        exchange_rollback_check_readiness(exchange);
+    } else if (!HAS(request, RollbackRequest.revision) ||
+               exchange_rollback_read_objects(exchange, GET(request, RollbackRequest.objects))) {
+        exchange_rollback_find_change(exchange, on_request_complete);
+    }
 }

@@ -3,10 +3,11 @@
  * Authorization of a rollback. The user needs every permission that making the same changes by hand
  * would need, and a denial reveals nothing about objects that the user may not get.
  */
-#include "api/history/exchange_rollback_impl.h"
+#include "api/history/exchange_rollback_access.h"
 
 #include "api/errors/exchange_errors.h"
 #include "api/exchange_access.h"
+#include "api/history/exchange_rollback_impl.h"
 #include "api/history/past_access.h"
 #include "base/auto.h"
 #include "base/text.h"

@@ -399,7 +399,7 @@ static void show_prediction(
     if (prediction->unknown.count > 0) {
         SET_FIELD(tree, response, RollbackResult.notPredicted, prediction->unknown);
     }
-    if (!exchange->is_dry_run) {
+    if (!exchange->is_dry_run && !HAS(response, RollbackResult.refusal)) {
         SET_FIELD(tree, response, RollbackResult.next, next_request(exchange, tree));
     }
 }
@@ -448,27 +448,65 @@ static void show_workloads(struct exchange *exchange, struct tree *tree, struct 
     object_map_seek(&cursor, &workloads, bytes_of(NULL, 0));
     while ((object = object_map_next(&cursor)) != NULL) {
         const struct doc encoded = tree_copy_text(tree, object_key_encoded(object));
+        const struct schema_kind *kind = NULL;
         struct doc item = doc_object();
         struct object_key key;
 
-        if (tree->err == ERR_OK && object_key_decode(doc_bytes(&encoded), &key) == ERR_OK &&
-            exchange_rollback_may_get(exchange, object_doc_kind(&key), &key)) {
-            show_key(tree, object_doc_kind(&key), &key, &item);
+        if (tree->err == ERR_OK && object_key_decode(doc_bytes(&encoded), &key) == ERR_OK) {
+            kind = rollback_workloads_kind(&source, &key);
+        }
+        if (kind != NULL && exchange_rollback_may_get(exchange, kind, &key)) {
+            show_key(tree, kind, &key, &item);
+            SET_FIELD(tree, &item, AwaitedObject.version, doc_text(kind->version));
             tree_append(tree, &list, item);
         }
     }
     SET_FIELD(tree, response, RollbackResult.workloads, list);
 }
 
-static void show_partial(
-    const struct exchange_rollback *rollback, struct tree *tree, struct doc *response)
+struct bytes exchange_rollback_refusal(struct exchange *exchange)
 {
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
     const char *refusal = exchange_rollback_refuses_partial(rollback);
+    const struct bytes account = exchange_rollback_undecided(exchange);
 
-    SET_FIELD(
-        tree, response, RollbackResult.partial, doc_bool(exchange_rollback_is_partial(rollback)));
-    if (refusal != NULL) {
-        SET_FIELD(tree, response, RollbackResult.refusal, doc_text(refusal));
+    if (account.size > 0) {
+        const struct bytes text = text_format(&exchange->arena,
+            "%.*s has changed a Secret, and may be an operator or a pipeline. Choose between "
+            "--include-author and --exclude-author",
+            TEXT_OF(account));
+
+        return text.size > 0 ? text : account;
+    }
+    if (refusal == NULL && rollback->plan.count == 0) {
+        refusal = rollback->has_hidden_part ? "no part of it can be done" : rollback->ignored;
+    }
+    return bytes_of_string(refusal != NULL ? refusal : "");
+}
+
+static void show_partial(struct exchange *exchange, struct tree *tree, struct doc *response)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    SET_FIELD(tree, response, RollbackResult.partial,
+        doc_bool(rollback->has_hidden_part || exchange_rollback_is_partial(rollback)));
+    SET_TEXT(tree, response, RollbackResult.refusal, exchange_rollback_refusal(exchange));
+}
+
+static void show_checks(struct exchange *exchange, struct tree *tree, struct doc *response)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    if (exchange->is_dry_run || rollback->breakage != NULL) {
+        show_breakage(exchange, tree, response);
+        show_unchecked(exchange, &rollback->plan, tree, response);
+    }
+    if (exchange->is_dry_run) {
+        show_coverage(exchange, tree, response);
+        if (rollback->deletes_data) {
+            SET_FIELD(tree, response, RollbackResult.deleteData, doc_bool(true));
+        }
+        breakage_verdict_set(tree, response);
     }
 }
 
@@ -507,7 +545,7 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
         SET_FIELD(&tree, &result, RollbackResult.plan, doc_string(rollback->found_id));
         SET_FIELD(&tree, &result, RollbackResult.refused, doc_int(plan->refused));
         SET_TEXT(&tree, &result, RollbackResult.release, rollback->scan.history.release.id);
-        show_partial(rollback, &tree, &result);
+        show_partial(exchange, &tree, &result);
         exchange_rollback_show_authors(exchange, &tree, &result);
     }
     SET_TEXT(&tree, &result, RollbackResult.reason, exchange_audit_reason(exchange));
@@ -517,17 +555,7 @@ void exchange_rollback_respond(struct exchange *exchange, uint64_t revision)
     }
     SET_FIELD(&tree, &result, RollbackResult.changes, changes);
     show_consequences(exchange, &tree, &result);
-    if (exchange->is_dry_run || rollback->breakage != NULL) {
-        show_breakage(exchange, &tree, &result);
-        show_unchecked(exchange, plan, &tree, &result);
-    }
-    if (exchange->is_dry_run) {
-        show_coverage(exchange, &tree, &result);
-        if (rollback->deletes_data) {
-            SET_FIELD(&tree, &result, RollbackResult.deleteData, doc_bool(true));
-        }
-        breakage_verdict_set(&tree, &result);
-    }
+    show_checks(exchange, &tree, &result);
     if (rollback->batch == NULL && !is_predicted &&
         (!exchange->is_dry_run || view_is_mirror(exchange->shared->window.view))) {
         show_workloads(exchange, &tree, &result);
@@ -608,6 +636,11 @@ void exchange_rollback_fail_partial(struct exchange *exchange)
     bool has_hidden = false;
     enum err err = ERR_OK;
 
+    if (exchange_rollback_undecided(exchange).size > 0 &&
+        GET_BOOL(&rollback->request, RollbackRequest.reportUndecided)) {
+        exchange_rollback_respond(exchange, 0);
+        return;
+    }
     for (uint32_t i = 0; err == ERR_OK && i < rollback->plan.consequences_count; i++) {
         const struct rollback_consequence *line = &rollback->plan.consequences[i];
 
@@ -621,8 +654,8 @@ void exchange_rollback_fail_partial(struct exchange *exchange)
         }
     }
     if (exchange_check(exchange, err)) {
-        exchange_reject(exchange, 409, "Conflict", "nothing was changed: %s%s%.*s%s%s",
-            exchange_rollback_refuses_partial(rollback), visible > 0 || has_hidden ? ":" : "",
+        exchange_reject(exchange, 409, "Conflict", "nothing was changed: %.*s%s%.*s%s%s",
+            TEXT_OF(exchange_rollback_refusal(exchange)), visible > 0 || has_hidden ? ":" : "",
             TEXT_OF(buffer_bytes(&lines)), visible > UNMET_NAMED ? "\nand more: see a dry run" : "",
             has_hidden ? "\na hidden object keeps its current state" : "");
     }

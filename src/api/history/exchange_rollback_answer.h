@@ -23,6 +23,9 @@ struct doc exchange_rollback_show_step(
 bool exchange_rollback_respond_waiting(
     struct exchange *exchange, const struct rollback_step *step, struct bytes why);
 
+/* Why the plan cannot be a success; empty if it can. */
+struct bytes exchange_rollback_refusal(struct exchange *exchange);
+
 /* Respond with 409, listing the refused steps, the parts that cannot be done, the claims that would
  * lose their data, or what would break. */
 void exchange_rollback_fail_partial(struct exchange *exchange);

@@ -62,8 +62,17 @@ bool exchange_rollback_read_filter(struct exchange *exchange, const struct doc *
     struct object_key *keys;
 
     if (!check_texts(exchange, request, FIELD(RollbackRequest.exclude)) ||
-        !check_texts(exchange, request, FIELD(RollbackRequest.excludeAuthors))) {
+        !check_texts(exchange, request, FIELD(RollbackRequest.excludeAuthors)) ||
+        !check_texts(exchange, request, FIELD(RollbackRequest.includeAuthors))) {
         return false;
+    }
+    filter->authors = GET(request, RollbackRequest.excludeAuthors);
+    filter->included = GET(request, RollbackRequest.includeAuthors);
+    FOR_EACH (name, filter->included) {
+        if (rollback_filter_has_author(filter, doc_bytes(name))) {
+            return exchange_bad_request(
+                exchange, "\"%.*s\" is both included and excluded", TEXT_OF(doc_bytes(name)));
+        }
     }
     if (selector != NULL &&
         (selector->type != DOC_STRING || label_selector_parse(doc_bytes(selector), &exchange->arena,
@@ -81,8 +90,8 @@ bool exchange_rollback_read_filter(struct exchange *exchange, const struct doc *
         }
     }
     filter->objects = keys;
-    filter->authors = GET(request, RollbackRequest.excludeAuthors);
-    filter->is_given = selector != NULL || excluded != NULL || filter->authors != NULL;
+    filter->is_given =
+        selector != NULL || excluded != NULL || filter->authors != NULL || filter->included != NULL;
     return true;
 }
 
@@ -111,6 +120,7 @@ bool exchange_rollback_count_authors(
     }
     rollback->scan.history.excluded_count =
         rollback_authors_count(&rollback->plan, source, exchange_rollback_may_read);
+    rollback_authors_find_undecided(&rollback->plan, source, rollback->scopes);
     FOR_EACH (name, rollback->filter.authors) {
         const struct rollback_author *author = find_excluded(rollback, doc_bytes(name));
 
@@ -127,6 +137,17 @@ bool exchange_rollback_count_authors(
         }
     }
     return exchange_check(exchange, source->history->writers.err);
+}
+
+struct bytes exchange_rollback_undecided(const struct exchange *exchange)
+{
+    const struct rollback_author *author =
+        exchange->past.back.rollback->scan.history.writers.authors;
+
+    while (author != NULL && !author->is_undecided) {
+        author = author->next;
+    }
+    return author != NULL ? author->name : bytes_of(NULL, 0);
 }
 
 static void add_author(struct tree *tree, struct doc *list, struct bytes name, bool is_kept,
@@ -163,6 +184,9 @@ void exchange_rollback_show_authors(
 
         if (author->undone > 0) {
             add_author(tree, &list, author->name, false, author->undone, role.why);
+        }
+        if (author->undone > 0 && author->is_undecided && tree->err == ERR_OK) {
+            SET_FIELD(tree, &list.elements[list.count - 1], PlanAuthor.undecided, doc_bool(true));
         }
         if (author->kept > 0) {
             add_author(tree, &list, author->name, true, author->kept,

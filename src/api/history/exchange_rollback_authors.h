@@ -21,6 +21,9 @@ bool exchange_rollback_read_filter(struct exchange *exchange, const struct doc *
 bool exchange_rollback_count_authors(
     struct exchange *exchange, const struct rollback_source *source);
 
+/* The name of an account that the user must include or exclude; empty if there is none. */
+struct bytes exchange_rollback_undecided(const struct exchange *exchange);
+
 /* Add these counts to the response. */
 void exchange_rollback_show_authors(
     struct exchange *exchange, struct tree *tree, struct doc *response);

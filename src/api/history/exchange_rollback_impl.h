@@ -13,6 +13,7 @@
 #include "api/exchange_write_impl.h"
 #include "api/history/decrypted_versions.h"
 #include "api/history/exchange_rollback.h"
+#include "api/history/exchange_rollback_access.h"
 #include "api/history/exchange_rollback_answer.h"
 #include "api/history/rollback_slots.h"
 #include "base/memory_budget.h"
@@ -23,7 +24,7 @@
 #include "history/rollback/scope/rollback_filter.h"
 #include "history/rollback/scope/rollback_history.h"
 
-enum { ROLLBACK_ATTEMPTS_MAX = 5 };
+enum { ROLLBACK_ATTEMPTS_MAX = 5, ROLLBACK_OBJECTS_MAX = 1024 /* That a request names. */ };
 enum { ROLLBACK_SHOWN_MAX = DOC_SIZE_MAX / 4 * 3 }; /* A client must decode the response. */
 
 enum { SCAN_PODS, SCAN_JOBS, SCAN_VOLUMES, SCAN_RANGES };
@@ -91,9 +92,10 @@ struct exchange_rollback {
     /* The request. */
     struct doc request;
     struct when to, until;
-    bool has_until;
-    bool deletes_data;
-    bool accepts_partial;
+    bool has_until, deletes_data, accepts_partial;
+    struct exchange_rollback_lookup *lookup; /* Of a revision or session. */
+    bool has_hidden_part; /* The revision may have changes that the user cannot list. */
+    const char *ignored;  /* Why an empty plan would not mean that it is undone; or NULL. */
     enum rollback_overflow overflow;
     struct exchange_rollback_part part;
     struct decrypted_versions decrypted;
@@ -182,7 +184,14 @@ bool exchange_rollback_check_progress(struct exchange *exchange);
 bool exchange_rollback_find_plan_id(struct exchange *exchange);
 bool exchange_rollback_check_plan_id(struct exchange *exchange);
 
-/* exchange_rollback_request.c: parse the body. */
+/* exchange_rollback_change.c: look up the request's revision, after `scopes` is set, or session. */
+void exchange_rollback_find_change(struct exchange *exchange, exchange_step_fn on_found);
+
+/* exchange_rollback_readiness.c: respond to a request with `readiness`. */
+void exchange_rollback_check_readiness(struct exchange *exchange);
+
+/* exchange_rollback_request.c: decode the body into `request`, and then read its fields. */
+bool exchange_rollback_decode_request(struct exchange *exchange);
 bool exchange_rollback_read_request(struct exchange *exchange);
 bool exchange_rollback_read_objects(struct exchange *exchange, const struct doc *given);
 
@@ -191,32 +200,6 @@ bool exchange_rollback_read_release(struct exchange *exchange, const struct doc 
 void exchange_rollback_start_release(struct exchange *exchange);
 /* exchange_rollback_deleted.c: set the target of a claim's or namespace's undelete, if need be. */
 void exchange_rollback_choose_version(struct exchange *exchange, exchange_step_fn on_chosen);
-
-/* -- exchange_rollback_access.c ---------------------------------------------------------------- */
-
-/* Check that the user may read the requested scope in `past`, or today if that is NULL. The result
- * does not depend on which objects exist. */
-bool exchange_rollback_authorize_scope(struct exchange *exchange, const struct view *past);
-
-/* The same for a release that has been looked up, and its record. A denial names no object. */
-bool exchange_rollback_authorize_release(struct exchange *exchange);
-
-/* Remove the optional steps and restarts that the user may not make. The latter become unmet. */
-void exchange_rollback_drop_optional(struct exchange *exchange);
-
-/* Check that the user may read and write the object of every step. */
-bool exchange_rollback_authorize_steps(struct exchange *exchange);
-
-/* The same with the permissions that the predicted entries leave. These stay in exchange->rbac. */
-bool exchange_rollback_authorize_later(struct exchange *exchange);
-
-/* Whether the user may get an object today. Sends no response. */
-bool exchange_rollback_may_get(
-    struct exchange *exchange, const struct schema_kind *kind, const struct object_key *key);
-/* The same as a callback, for the exchange and an encoded key. */
-bool exchange_rollback_may_read(void *data, struct bytes encoded);
-/* The same where a Secret's name and keys are enough, which secrets/metadata permits. */
-bool exchange_rollback_may_read_keys(void *data, struct bytes encoded);
 
 /* -- exchange_rollback_memory.c ---------------------------------------------------------------- */
 

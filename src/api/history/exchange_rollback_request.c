@@ -12,8 +12,6 @@
 #include "state/mirror.h"
 #include "state/registry/type_registry.h"
 
-enum { OBJECTS_MAX = 1024 };
-
 static bool read_when(
     struct exchange *exchange, const struct doc *request, const char *field, struct when *out_when)
 {
@@ -82,7 +80,7 @@ bool exchange_rollback_read_objects(struct exchange *exchange, const struct doc 
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     uint32_t count = tree_count(given);
 
-    if (given != NULL && (given->type != DOC_ARRAY || count == 0 || count > OBJECTS_MAX)) {
+    if (given != NULL && (given->type != DOC_ARRAY || count == 0 || count > ROLLBACK_OBJECTS_MAX)) {
         return exchange_bad_request(
             exchange, "objects: expected 1 to 1024 objects; omit it for the whole cluster");
     }
@@ -128,7 +126,8 @@ static bool read_changes(struct exchange *exchange, const struct doc *request)
         FIELD(RollbackRequest.ifTooLarge), FIELD(RollbackRequest.session),
         FIELD(RollbackRequest.sequence), FIELD(RollbackRequest.progress),
         FIELD(RollbackRequest.release), FIELD(RollbackRequest.exclude),
-        FIELD(RollbackRequest.excludeAuthors), FIELD(RollbackRequest.selector)};
+        FIELD(RollbackRequest.excludeAuthors), FIELD(RollbackRequest.includeAuthors),
+        FIELD(RollbackRequest.selector)};
     struct exchange_rollback *rollback = exchange->past.back.rollback;
     const struct doc *changes = GET(request, RollbackRequest.changes);
     struct tree tree = {.arena = &exchange->arena};
@@ -166,8 +165,6 @@ static bool read_overflow(struct exchange *exchange, const struct doc *request)
            exchange_bad_request(exchange, "ifTooLarge: expected refuse or preview");
 }
 
-/* A later request of a sequence has a value of ifTooLarge that servers before 0.8.0 refuse. They
- * would ignore its progress. */
 static bool read_sequence(struct exchange *exchange, const struct doc *request)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -209,22 +206,26 @@ static bool read_command(struct exchange *exchange, const struct doc *request)
     return true;
 }
 
+bool exchange_rollback_decode_request(struct exchange *exchange)
+{
+    struct doc *request = &exchange->past.back.rollback->request;
+    struct error error = {0};
+
+    return (doc_json_decode(buffer_bytes(&exchange->body), &exchange->arena, request, &error) ==
+                   ERR_OK &&
+               request->type == DOC_OBJECT) ||
+           exchange_bad_request(exchange, "the body: a JSON object is expected");
+}
+
 bool exchange_rollback_read_request(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
-    struct error error = {0};
-    struct doc request;
+    const struct doc request = rollback->request;
 
-    if (doc_json_decode(buffer_bytes(&exchange->body), &exchange->arena, &request, &error) !=
-            ERR_OK ||
-        request.type != DOC_OBJECT) {
-        return exchange_bad_request(exchange, "the body: a JSON object is expected");
-    }
     if (!exchange_audit_read_reason(exchange, &request) || !read_command(exchange, &request) ||
         !exchange_rollback_read_filter(exchange, &request)) {
         return false;
     }
-    rollback->request = request;
     exchange->is_dry_run =
         url_has_parameter(&exchange->url, "dryRun") || GET_BOOL(&request, RollbackRequest.dryRun);
     rollback->plan_id = GET_TEXT(&request, RollbackRequest.plan);
@@ -251,9 +252,6 @@ bool exchange_rollback_read_request(struct exchange *exchange)
     }
     rollback->has_until = HAS(&request, RollbackRequest.until);
     rollback->scan.history.session = GET_TEXT(&request, RollbackRequest.session);
-    if (rollback->scan.history.session.size > 0 && !rollback->has_until) {
-        return exchange_bad_request(exchange, "session: requires until");
-    }
     return read_sequence(exchange, &request) &&
            exchange_rollback_read_objects(exchange, GET(&request, RollbackRequest.objects)) &&
            (wants_last_version(exchange, &request) ||

@@ -140,7 +140,7 @@ static const struct rule rules[] = {
     {SUBCOMMAND_doctor, lacks_server, "without --server or --data",
         .flags = {F(cert), F(key), F(ca)}},
     {SUBCOMMAND_incidents, lacks_undo, "without --undo",
-        .flags = {F(yes), F(partial), F(no_restart)}},
+        .flags = {F(yes), F(partial), F(no_restart), F(allow_breakage)}},
     {SUBCOMMAND_incidents, is_dry_run, "with --dry-run", .flags = {F(timeout)}},
     {ANY_SUBCOMMAND, skips_wait, "with --no-wait", .flags = {F(timeout)}},
     {SUBCOMMAND_rollback, is_cluster_scoped, "on cluster-scoped objects", .flags = {F(namespace)}},

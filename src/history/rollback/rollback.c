@@ -668,11 +668,6 @@ static enum err plan_by_authors(struct rollback_planner *planner, struct rollbac
         if (planner->reason.size == 0) {
             planner->reason = rollback_authors_explain(planner->tree, kept.maintainer);
         }
-        if (!planner->options->only_gone && subject->now != NULL &&
-            rollback_authors_is_in_doubt(planner->source, kept.maintainer, subject->now)) {
-            planner->keep = ROLLBACK_KEEP_UNMET;
-            planner->reason = rollback_authors_explain_doubt(planner->tree, kept.maintainer);
-        }
     }
     if (kept.is_incomplete && kept.has_undone && subject->now != NULL) {
         return skip_unmet(planner, subject,

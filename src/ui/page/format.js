@@ -14,7 +14,7 @@ const FIELDS_SHOWN = 4;
 // The labels of a rollback's controls, by the flag that does the same.
 export const CONTROLS = {
   "--to": "As it was", "--keep-new": "Keep objects that were created since", "--exclude-author": "Keep the changes of",
-  "--all": "All namespaces", "--replace": "Delete and recreate objects whose immutable fields have changed",
+  "--include-author": "Undo the changes of", "--all": "All namespaces", "--replace": "Delete and recreate objects whose immutable fields have changed",
 };
 
 const two = (number) => String(number).padStart(2, "0");

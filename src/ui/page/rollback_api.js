@@ -8,22 +8,15 @@ import { subjectOf } from "./format.js";
 const POLL_MS = 1000;
 const ENTRY_TIMEOUT_MS = 120000;
 const READY_TIMEOUT_MS = 300000;
-const READY_POLLS = 3; // In a row, because a crashing container can be ready for a moment.
-const SIDE_EFFECTS = ["rollbackdeadlines.reckon.dev", "ipaddresses.networking.k8s.io"];
 
 const pause = () => new Promise((resolve) => { setTimeout(resolve, POLL_MS); });
 const post = (body, signal) => ask("/record/rollback", { body, signal });
-const keyOf = ({ resource, namespace, name }) => [resource, namespace, name].join("/");
+const keyOf = ({ group, resource, namespace, name }) => [group, resource, namespace, name].join("/");
 const typeOf = ({ type, group, resource }) => (resource ? [resource, group].filter(Boolean).join(".") : type);
 
 // -- The request that undoes items of the history -------------------------------------------------
 
 export const isDeletion = ({ change }) => change === "deleted" || change === "removed";
-
-// The revisions {after, to} of the log entry with this change. A rollback cannot split an entry.
-async function entryOf({ object, who: { revision } }, signal) {
-  return (await ask(record("history", { ...subjectOf(object), revision, limit: 1 }), { signal })).range;
-}
 
 // The change with which a deletion began. By its removal, a namespace has lost its contents.
 async function startOfDeletion(item, signal) {
@@ -38,31 +31,19 @@ async function startOfDeletion(item, signal) {
   return start;
 }
 
-// Undoes only `changes`, which are of one command and newest first, and keeps later ones.
+// Undoes one change, or the whole command that `changes` are of, and keeps later ones. The list may
+// have only a part of that command, so the server looks it up.
 export async function undoRequest(changes, signal) {
-  const direct = changes.filter(({ object }) => !SIDE_EFFECTS.includes(typeOf(object)));
-  const named = (direct.length > 0 ? direct : changes)
-    .map(({ object: { group, resource, namespace, name } }) => JSON.stringify({ group, resource, namespace, name }));
-  const objects = [...new Set(named)].map((text) => JSON.parse(text));
+  const [{ object: { group, resource, namespace, name }, who: { revision, session } }] = changes;
+  const object = { group, resource, namespace, name };
 
-  if (changes.length === 1 && isDeletion(changes[0])) {
-    return { objects, onlyGone: true, replace: true, to: String((await entryOf(await startOfDeletion(changes[0], signal), signal)).after) };
+  if (changes.length > 1) {
+    return session ? { session, namespace } : { revision, namespace };
   }
-  const [last, first] = await Promise.all([changes[0], changes.at(-1)].map((item) => entryOf(item, signal)));
-
-  return {
-    objects: objects.map((object) => (typeOf(object) === "namespaces" ? { ...object, withoutContents: true } : object)),
-    to: String(first.after), until: String(last.to), session: first.to === last.to ? undefined : changes[0].who.session,
-  };
-}
-
-// Why an empty plan would not mean that `changes` are already undone; see find_ignored() of `reckon revert`.
-export function whyIgnored(changes) {
-  if (changes.some(({ erased, who }) => erased || who.redacted)) {
-    return "the data that is needed to revert this change was erased";
+  if (isDeletion(changes[0])) {
+    return { objects: [object], namespace, onlyGone: true, replace: true, revision: (await startOfDeletion(changes[0], signal)).who.revision };
   }
-  return changes.some(({ who }) => who.reactor || who.subresource === "status" || /^system:(?!serviceaccount:)/.test(who.user))
-    ? "automatic changes, such as a status or those of the cluster's controllers, cannot be reverted" : undefined;
+  return { objects: [typeOf(object) === "namespaces" ? { ...object, withoutContents: true } : object], namespace, revision };
 }
 
 // -- Planning and committing ----------------------------------------------------------------------
@@ -116,46 +97,31 @@ export async function commit(request, plan, result, signal, onprogress) {
 
 // -- Workloads ------------------------------------------------------------------------------------
 
-// The `problem` of each of `workloads` that is not ready. It `isUnknown` for one that the server does
-// not judge, such as a pod without a controller.
-async function findUnready(workloads, revision, signal) {
-  const found = new Map();
-
-  for (const namespace of new Set(workloads.map((one) => one.namespace))) {
-    const answer = await ask(record("incidents", { namespace, from: revision, workloads: "health", limit: 1 }), { signal });
-
-    answer.workloads.forEach((one) => found.set(keyOf(one), one));
-  }
-  return workloads.map((one) => ({ ...one, problem: found.get(keyOf(one))?.problem, isUnknown: !found.has(keyOf(one)) }))
-    .filter(({ problem, isUnknown }) => problem !== undefined || isUnknown);
-}
-
-// Returns the workloads that are not known to be ready in time. An outage of the server is waited out.
-export async function awaitWorkloads(workloads, revision, signal, onprogress) {
+// Returns the server's last verdict on `workloads`. An outage of the server is waited out.
+export async function awaitWorkloads(workloads, signal, onprogress) {
   const end = performance.now() + READY_TIMEOUT_MS;
 
-  for (let polls = 0; ;) {
-    const unready = await findUnready(workloads, revision, signal).catch((error) => {
-      if (signal.aborted || error.code === 401 || error.code === 403) {
+  for (let readiness = { workloads }; ;) {
+    ({ readiness } = await post({ readiness, dryRun: true }, signal).catch((error) => {
+      if (signal.aborted || error.code === 400 || error.code === 401 || error.code === 403) {
         throw error;
       }
-      return workloads.map((one) => ({ ...one, problem: error.message, isUnknown: true }));
-    });
-
-    polls = unready.every(({ problem }) => problem === undefined) ? polls + 1 : 0;
-    if (polls === READY_POLLS || (polls === 0 && performance.now() > end)) {
-      return unready;
+      return { readiness: { verdict: "waiting", workloads: workloads.map((one) => ({ ...one, state: "unknown", why: error.message })) } };
+    }));
+    if (readiness.verdict !== "waiting" || (!readiness.passed && performance.now() > end)) {
+      return readiness;
     }
-    onprogress(unready);
+    onprogress(readiness);
     await pause();
   }
 }
 
 // -- Mirrors --------------------------------------------------------------------------------------
 
-function scopeWords({ release, namespace, session, objects = [], onlyGone, to, until }, plan) {
+function scopeWords({ release, namespace, revision, session, objects = [], onlyGone, to, until }, plan) {
   const namespaces = [...new Set(objects.map((one) => one.namespace).filter(Boolean))];
   const isNamed = objects.length > 0 && namespaces.length <= 1;
+  const operands = [objects.map((one) => `${typeOf(one)}/${one.name}`), namespaces.map((name) => ["-n", name])];
 
   if (release) {
     return ["revert", release, namespace && ["-n", namespace]];
@@ -163,18 +129,21 @@ function scopeWords({ release, namespace, session, objects = [], onlyGone, to, u
   if (session) {
     return ["rollback", "--session", session];
   }
+  if (revision && !onlyGone) {
+    return ["revert", revision, operands];
+  }
   // A mirror's plan for a time keeps more than that for the revision of this time.
-  return [onlyGone ? "undelete" : "rollback",
-    isNamed ? [objects.map((one) => `${typeOf(one)}/${one.name}`), namespaces.map((name) => ["-n", name])] : "--all",
-    "--to", /^\d+$/.test(to) ? to : plan.time, until && ["--until", until]];
+  return [onlyGone ? "undelete" : "rollback", isNamed ? operands : "--all",
+    (revision || to) && ["--to", revision || /^\d+$/.test(to) ? plan.to : plan.time], until && ["--until", until]];
 }
 
 // The command that applies exactly `plan` to a mirror's source, or nothing.
 export function sourceCommand(request, plan) {
-  const { exclude = [], excludeAuthors = [], selector, keepNew, replace, restart } = request;
+  const { exclude = [], excludeAuthors = [], includeAuthors = [], selector, keepNew, replace, restart } = request;
 
   return ["reckon", scopeWords(request, plan),
-    exclude.map((one) => ["--exclude", one]), excludeAuthors.map((one) => ["--exclude-author", one]), selector && ["-l", selector],
+    exclude.map((one) => ["--exclude", one]), excludeAuthors.map((one) => ["--exclude-author", one]),
+    includeAuthors.map((one) => ["--include-author", one]), selector && ["-l", selector],
     keepNew && "--keep-new", replace && !request.onlyGone && "--replace", restart === false && "--no-restart",
     plan.partial && "--partial", plan.dataLoss > 0 && "--delete-data", plan.breaks > 0 && "--allow-breakage",
     "--plan", plan.plan, "--apply-to", "SOURCE_KUBECONFIG",

@@ -13,7 +13,7 @@ import { h, put } from "./dom.js";
 import { failed } from "./placeholders.js";
 import { drawObject, drawPlan, drawWarnings } from "./plan.js";
 import { CONTROLS, copyable, count, nameOf } from "./format.js";
-import { awaitWorkloads, commit, dryRun, isDeletion, sourceCommand, undoRequest, whyIgnored } from "./rollback_api.js";
+import { awaitWorkloads, commit, dryRun, isDeletion, sourceCommand, undoRequest } from "./rollback_api.js";
 import { address, read as readRoute } from "./router.js";
 import { TIME_EXAMPLES, parseWhen } from "./time_input.js";
 
@@ -39,14 +39,15 @@ const SWITCHES = [
 const FILTERS = [
   { name: "exclude", label: "Leave out", placeholder: "secrets, configmap/shop/cache-*", isList: true },
   { name: "excludeAuthors", label: CONTROLS["--exclude-author"], placeholder: "Users, separated by commas", isList: true },
+  { name: "includeAuthors", label: CONTROLS["--include-author"], placeholder: "ServiceAccounts that may be operators", isList: true },
   { name: "selector", label: "Only with the labels", placeholder: "app=web" },
 ];
 
 const warnOfLeaving = (event) => event.preventDefault();
 
 class RollbackDialog {
-  constructor(title, request, { followUp, ignored } = {}) {
-    Object.assign(this, { request, followUp, ignored, state: "editing", canceller: new AbortController() });
+  constructor(title, request) {
+    Object.assign(this, { request, state: "editing", canceller: new AbortController() });
     this.form = h("fieldset", { hidden: true });
     this.progress = h("p", { class: "progress", role: "status" });
     this.content = h("div", { class: "plan", tabindex: "-1", autofocus: true });
@@ -102,7 +103,7 @@ class RollbackDialog {
       h("input", { type: "checkbox", name, checked: request[name] ?? isDefault, onchange: () => this.plan() }), label);
 
     put(this.form,
-      !request.onlyGone && !request.until && !request.release && field({ name: "to", label: CONTROLS["--to"], placeholder: TIME_EXAMPLES }),
+      !["onlyGone", "until", "release", "revision", "session"].some((name) => request[name]) && field({ name: "to", label: CONTROLS["--to"], placeholder: TIME_EXAMPLES }),
       h("details", {}, h("summary", {}, "Options"), !request.onlyGone && SWITCHES.map(box), FILTERS.map(field))).hidden = false;
   }
 
@@ -155,7 +156,7 @@ class RollbackDialog {
       const plan = await dryRun(request, signal);
 
       signal.throwIfAborted();
-      this.offer(request, plan.changes.length === 0 ? { refusal: this.ignored, ...plan } : plan);
+      this.offer(request, plan);
     } catch (error) {
       if (!signal.aborted) {
         this.enter("failed", "Planning failed", failed(error), this.previewAgain());
@@ -163,9 +164,28 @@ class RollbackDialog {
     }
   }
 
+  // Each answer goes into the form, and gives a new plan.
+  askAbout(account) {
+    const answer = (label, name) => actionButton(label, () => {
+      const field = this.form.elements[name];
+
+      field.value = [field.value.trim(), account].filter(Boolean).join(", ");
+      this.plan();
+    });
+
+    this.enter("viewing", "Your decision is needed", [
+      h("p", {}, `${account} has changed a Secret. If it is an operator, which renews keys and certificates, its changes should stay. If it is a pipeline, they should be undone.`),
+      h("p", { class: "links" }, answer("Undo its changes", "includeAuthors"), answer("Keep its changes", "excludeAuthors"))]);
+  }
+
   offer(request, plan) {
     const { breaks, changes, dataLoss, mirror, partial, refusal, refused } = plan;
+    const undecided = plan.authors?.find((one) => one.undecided);
 
+    if (undecided) {
+      this.askAbout(undecided.name);
+      return;
+    }
     if (refusal || refused > 0 || changes.length === 0) {
       this.enter("viewing", refusal || refused > 0 ? "This plan cannot be applied" : "Nothing to do", [drawPlan(plan),
         request.onlyGone && changes.length === 0 && h("p", {}, "If the object exists again, open its Versions and use “Restore this version…”.")]);
@@ -231,7 +251,7 @@ class RollbackDialog {
   }
 
   drawAftermath(plan, { surprises }) {
-    return [drawWarnings(plan, surprises), this.followUp && [h("p", {}, "Afterwards, run:"), copyable(this.followUp)],
+    return [drawWarnings(plan, surprises),
       h("p", {}, h("a", { href: address("changes", { namespace: readRoute().namespace }), onclick: ({ detail }) => detail <= 1 && this.dialog.close() }, "Show in the list of changes"))];
   }
 
@@ -242,9 +262,9 @@ class RollbackDialog {
     const how = `in ${entries > 1 ? `${entries} entries` : "one entry"}`;
     const problems = h("div", {});
     const content = [h("p", {}, `The changes are made: ${count(plan.changes.length, "change")}, revision ${revision}.`), problems, this.drawAftermath(plan, result)];
-    const list = (unready) => put(problems, unready.map((one) =>
-      h("p", {}, drawObject(one), one.isUnknown ? " could not be checked" : " is not ready", one.problem && `: ${one.problem}`)));
-    let unready = [];
+    const list = (readiness) => put(problems, readiness.workloads.filter(({ state }) => state !== "ready").map((one) =>
+      h("p", {}, drawObject(one), one.state === "unknown" ? " could not be checked" : " is not ready", one.why && `: ${one.why}`)));
+    let readiness = { verdict: "ready", workloads: [] };
 
     if (surprises.some(({ effect }) => effect === "differs")) {
       this.enter("failed", `Not as planned, ${how}`, content, this.previewAgain());
@@ -253,15 +273,15 @@ class RollbackDialog {
     if (workloads.length > 0) {
       this.enter("waiting", `Waiting for ${count(workloads.length, "workload")}…`, content);
       try {
-        list(unready = await awaitWorkloads(workloads, revision, signal, list));
+        list(readiness = await awaitWorkloads(workloads, signal, list));
       } catch (error) {
-        unready = [{ isUnknown: true }];
+        readiness.verdict = "unknown";
         put(problems, failed(error));
       }
     }
-    if (unready.some(({ isUnknown }) => !isUnknown)) {
+    if (readiness.workloads.some(({ state }) => state === "waiting")) {
       this.enter("failed", "Failed: the changes stay, but the workloads did not become ready", content);
-    } else if (unready.length > 0 || result.lacksWorkloads) {
+    } else if (readiness.verdict !== "ready" || result.lacksWorkloads) {
       this.enter("unknown", `${partial ? "Partly reverted" : "Applied"}, but it is unknown whether the workloads are ready`, content);
     } else {
       this.enter(partial ? "partial" : "done", `${partial ? "Partly reverted" : "Done"}, ${how}`, content);
@@ -291,16 +311,14 @@ class RollbackDialog {
 }
 
 // A button that opens the dialog. `request` is the body of POST /record/rollback, or a function of
-// an AbortSignal that finds it. Of the `notes`, `followUp` is a command that the user must run
-// afterwards, and `ignored` the reason to refuse an empty plan.
-export const rollbackButton = (label, title, request, notes) =>
-  actionButton(label, () => new RollbackDialog(title, request, notes), { class: "writes" });
+// an AbortSignal that finds it.
+export const rollbackButton = (label, title, request) =>
+  actionButton(label, () => new RollbackDialog(title, request), { class: "writes" });
 
 // The button that undoes one item of the history, or those of one command, newest first.
 export function undoButton(changes) {
   const [{ object, who: { release, revision } }] = changes;
   const request = (signal) => undoRequest(changes, signal);
-  const notes = { ignored: whyIgnored(changes) };
 
   // The deletion of a pod, or of an object with a finalizer, is two changes.
   if (changes.length === 2 && changes[0].change === "removed" && JSON.stringify(object) === JSON.stringify(changes[1].object) && isDeletion(changes[1])) {
@@ -308,8 +326,8 @@ export function undoButton(changes) {
   }
   if (changes.length > 1) {
     return release ? rollbackButton("Revert…", `Revert ${release.title}`, { release: release.id, namespace: readRoute().namespace })
-      : rollbackButton("Roll back…", `Undo ${count(changes.length, "change")} of one command`, request, notes);
+      : rollbackButton("Roll back…", "Undo all changes of one command", request);
   }
   return isDeletion(changes[0]) ? rollbackButton("Undelete…", `Undelete ${nameOf(object)}`, request)
-    : rollbackButton("Roll back…", `Undo revision ${revision} of ${nameOf(object)}`, request, notes);
+    : rollbackButton("Roll back…", `Undo revision ${revision} of ${nameOf(object)}`, request);
 }

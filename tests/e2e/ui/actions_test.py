@@ -227,7 +227,7 @@ def an_automatic_change_is_not_called_undone(rig):
     rig.client.ask("PATCH", services + "web/status",
                    {"status": {"loadBalancer": {"ingress": [{"hostname": "lb.example.org"}]}}})
     rig.undo("status.", state="viewing", namespace="automatic", type="service", all="true")
-    expect(text_of(rig.view, "dialog"), "cannot be applied", "Automatic changes")
+    expect(text_of(rig.view, "dialog"), "cannot be applied", "only an automatic one")
     rig.close()
 
 
@@ -473,9 +473,56 @@ def done_waits_for_the_workload(rig):
     rig.kubectl("run lone -n wait --image=none")
     rig.kubectl("delete pod lone -n wait")
     rig.undo("deleted", "Undelete", namespace="wait")
+    rig.apply("waiting")
+    wait_in(rig.view, "dialog .plan", "pod/lone wait is not ready")
+    rig.close()
+
+    rig.kubectl("create service loadbalancer outer -n wait --tcp=80")
+    rig.kubectl("label service outer -n wait colour=red")
+    rig.undo("colour", namespace="wait")
     rig.view.click(APPLY)
     rig.reach("unknown", picture="not-checked")
-    wait_in(rig.view, "dialog .plan", "pod/lone wait could not be checked")
+    wait_in(rig.view, "dialog .plan", "service/outer wait could not be checked")
+    rig.close()
+
+
+def a_command_is_undone_beyond_its_loaded_rows(rig):
+    rig.namespace("many")
+    rig.sh("kubectl create -n many -f -", json.dumps({
+        "apiVersion": "v1", "kind": "List",
+        "items": [config_map("many-%d" % number, {}) for number in range(300)]}))
+    rig.undo("created", namespace="many", q="many-29")
+    rig.apply()
+    expect_not(rig.kubectl("get cm -n many -o name"), "many-")
+    rig.close()
+
+
+def breakage_and_accounts_need_an_answer(rig):
+    rig.namespace("ask")
+    rig.kubectl("create deployment web -n ask --image=web --port=80")
+    rig.kubectl("create secret generic db -n ask --from-literal=a=old")
+    rig.kubectl("create serviceaccount ci -n ask")
+    rig.kubectl("create rolebinding ci -n ask --clusterrole edit --serviceaccount ask:ci")
+    before = rig.write("app", a="1")
+    rig.kubectl("expose deployment web -n ask")
+    rig.kubectl("create ingress web -n ask --rule 'shop.example/*=web:80'")
+    rig.undo("service/web", namespace="ask")
+    expect_equal(rig.view.run("return document.querySelector(arguments[0])", APPLY), None)
+    rig.view.click("dialog label", "This breaks what works now")
+    rig.apply()
+    rig.close()
+
+    token = rig.kubectl("create token ci -n ask").strip()
+    rig.sh("sed '/client-certificate\\|client-key/d' kubeconfig > ci")
+    rig.kubectl("patch secret db -n ask --kubeconfig ci --token", token,
+                """-p '{"stringData": {"a": "new"}}'""")
+    visit(rig.view, "cluster", namespace="ask", at=before)
+    rig.view.wait_for("secret/db")
+    rig.view.click(".filters .writes")
+    rig.view.click("dialog button", "Undo its changes")
+    rig.apply()
+    value = rig.client.get("/api/v1/namespaces/ask/secrets/db")["data"]["a"]
+    expect_equal(base64.b64decode(value), b"old")
     rig.close()
 
 
@@ -629,7 +676,8 @@ CASES = [a_new_plan_waits_for_its_own_confirmation, a_held_key_leaves_the_outcom
          a_command_is_undone_without_what_is_left_out,
          undelete_returns_the_version_of_its_row, a_version_is_restored_from_its_page,
          a_slow_apply_ends_in_an_outcome, a_lost_response_is_an_unknown_outcome,
-         done_waits_for_the_workload, a_confirmation_is_for_one_card,
+         done_waits_for_the_workload, a_command_is_undone_beyond_its_loaded_rows,
+         breakage_and_accounts_need_an_answer, a_confirmation_is_for_one_card,
          a_change_of_leader_leaves_a_true_outcome, the_suggested_roles_can_all_be_bound,
          a_mirrors_command_reaches_the_planned_state]
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * reckon rollback: atomically restores objects to an earlier state.
+ * reckon rollback: restores objects to an earlier state.
  */
 #include "cli/history/rollback/rollback_command.h"
 
@@ -153,15 +153,12 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
             field_put(tree, &request, switches[i].field, doc_bool(true));
         }
     }
-    if (arguments->restart || !has_changes(rollback)) { /* Before 0.11.0, the default is false. */
+    if (arguments->restart || !has_changes(rollback)) {
         SET_FIELD(tree, &request, RollbackRequest.restart, doc_bool(!arguments->no_restart));
     }
-    if (arguments->session != NULL) {
-        err = rollback_command_read_session(rollback, arguments->session, &request, &objects);
-    } else if (rollback_command_is_revert(arguments)) {
-        err = rollback_command_read_revision(rollback, &request, &objects);
+    if (arguments->session != NULL || rollback_command_is_revert(arguments)) {
+        TRY(rollback_command_add_change(rollback, &request));
     }
-    TRY(err);
     for (int i = 0; err == ERR_OK && i < arguments->operands_count; i++) {
         err = read_object(rollback, arguments->operands[i], &object);
         tree_append(tree, &objects, object);
@@ -179,26 +176,63 @@ static enum err make_request(struct rollback *rollback, bool only_gone, struct d
     return ERR_OK;
 }
 
-/* A server that is too old could delete the objects to replace, and not create them again. */
-static enum err check_server(struct rollback *rollback)
+/* A server that is too old could delete the objects to replace, and not create them again. With
+ * `is_new`, the request has a field that 0.11.0 does not know. */
+static enum err check_server(struct rollback *rollback, bool is_new)
 {
-    struct doc version;
+    struct doc doc;
+    struct bytes version, skipped;
 
-    TRY(kubectl_call_raw(&rollback->call, "/version", bytes_of(NULL, 0), &rollback->arena, &version,
-        &rollback->error));
-    return version_skew_check_server(tree_text(&version, "gitVersion"), &rollback->error);
-}
-
-static enum err post(struct rollback *rollback, const struct doc *request, struct doc *out_answer)
-{
-    TRY(rollback_command_post(rollback, request, &rollback->arena, out_answer));
-    if (rollback_command_has_filter(rollback->arguments) &&
-        GET_BOOL(request, RollbackRequest.dryRun) &&
-        GET(out_answer, RollbackResult.excluded) == NULL) {
-        return error_set(&rollback->error, ERR_INVALID,
-            "nothing was changed: the server is too old for exclusions and selectors");
+    TRY(kubectl_call_raw(
+        &rollback->call, "/version", bytes_of(NULL, 0), &rollback->arena, &doc, &rollback->error));
+    version = tree_text(&doc, "gitVersion");
+    TRY(version_skew_check_server(version, &rollback->error));
+    if (is_new && text_next(&version, '+', &skipped) && text_begins(version, "reckon-") &&
+        text_next(&version, '-', &skipped) && version_skew_is_before(version, "0.12.0")) {
+        return error_set(&rollback->error, ERR_VERSION,
+            "nothing was changed: this command needs a server of 0.12.0 or newer");
     }
     return ERR_OK;
+}
+
+/* Print a plan that is not applied. */
+static void print_refused(struct rollback *rollback, const struct doc *plan)
+{
+    if (rollback->arguments->json) {
+        plan_print_json(plan);
+    } else if (GET_BOOL(plan, RollbackResult.mirror)) {
+        plan_print_warnings(plan, &rollback->arena); /* Standard output may go to kubectl. */
+    } else {
+        plan_print(&(struct plan_print){.arena = &rollback->arena, .has_namespaces = true}, plan);
+    }
+    (void)fflush(stdout);
+}
+
+/* Send the request, or its dry run, until no account is undecided. ERR_CONFLICT: the plan has a
+ * refusal. */
+static enum err post(
+    struct rollback *rollback, struct doc *request, bool is_preview, struct doc *out_answer)
+{
+    for (;;) {
+        struct doc body = tree_shallow(&rollback->tree, request);
+
+        if (is_preview) {
+            SET_FIELD(&rollback->tree, &body, RollbackRequest.dryRun, doc_bool(true));
+        }
+        TRY(rollback_command_post(rollback, &body, &rollback->arena, out_answer));
+        rollback->is_partial = GET_BOOL(out_answer, RollbackResult.partial);
+        if (!HAS(out_answer, RollbackResult.refusal) ||
+            (GET_INT(out_answer, RollbackResult.refused) > 0 &&
+                !GET_BOOL(out_answer, RollbackResult.mirror))) {
+            return ERR_OK;
+        }
+        print_refused(rollback, out_answer);
+        if (!rollback_command_is_undecided(out_answer)) {
+            return error_set(&rollback->error, ERR_CONFLICT, "nothing was changed: %.*s",
+                TEXT_OF(GET_TEXT(out_answer, RollbackResult.refusal)));
+        }
+        TRY(rollback_command_decide(rollback, out_answer, request));
+    }
 }
 
 /* -- The response ------------------------------------------------------------------------------ */
@@ -398,29 +432,6 @@ static void warn_of_parts(const struct rollback *rollback, const struct doc *pla
         rollback->name, (long long)GET_INT(plan, RollbackResult.entries));
 }
 
-static enum err post_dry_run(
-    struct rollback *rollback, const struct doc *request, struct doc *out_plan)
-{
-    struct doc trial = tree_shallow(&rollback->tree, request);
-
-    SET_FIELD(&rollback->tree, &trial, RollbackRequest.dryRun, doc_bool(true));
-    return post(rollback, &trial, out_plan);
-}
-
-/* Print `plan` if `err` says that it is refused. Returns `err`. */
-static enum err show_refusal(struct rollback *rollback, const struct doc *plan, enum err err)
-{
-    if (err == ERR_CONFLICT && rollback->arguments->json) {
-        plan_print_json(plan);
-    } else if (err == ERR_CONFLICT && GET_BOOL(plan, RollbackResult.mirror)) {
-        plan_print_warnings(plan, &rollback->arena); /* Standard output may go to kubectl. */
-    } else if (err == ERR_CONFLICT) {
-        plan_print(&(struct plan_print){.arena = &rollback->arena, .has_namespaces = true}, plan);
-    }
-    (void)fflush(stdout);
-    return err;
-}
-
 /* Get the plan with a dry run, have its deletions confirmed, and restrict `request` to that plan.
  */
 static enum err preview(struct rollback *rollback, struct doc *request)
@@ -429,12 +440,9 @@ static enum err preview(struct rollback *rollback, struct doc *request)
     struct doc plan = doc_null();
     struct bytes deletions;
 
-    TRY(post_dry_run(rollback, request, &plan));
+    TRY(post(rollback, request, true, &plan));
     if (GET_BOOL(&plan, RollbackResult.mirror)) {
         return ERR_OK;
-    }
-    if (GET_INT(&plan, RollbackResult.refused) == 0) {
-        TRY(show_refusal(rollback, &plan, rollback_command_check_partial(rollback, &plan)));
     }
     if (rollback->arguments->moment != NULL) { /* A relative time moves on. */
         SET_FIELD(tree, request, RollbackRequest.to, doc_int(GET_INT(&plan, RollbackResult.to)));
@@ -454,17 +462,6 @@ static enum err preview(struct rollback *rollback, struct doc *request)
     }
     rollback->is_confirmed = true;
     return confirm(rollback, deletions);
-}
-
-/* Check the plan of a revert, and restrict `request` to it. */
-static enum err preview_revert(struct rollback *rollback, struct doc *request)
-{
-    struct doc plan = doc_null();
-
-    TRY(post_dry_run(rollback, request, &plan));
-    SET_FIELD(&rollback->tree, request, RollbackRequest.plan,
-        doc_string(GET_TEXT(&plan, RollbackResult.plan)));
-    return show_refusal(rollback, &plan, rollback_command_check_revert(rollback, &plan));
 }
 
 /* -- Several entries --------------------------------------------------------------------------- */
@@ -555,8 +552,18 @@ static enum err check_plan_file(struct rollback *rollback, bool only_gone)
             "a plan file cannot be combined with TYPE/NAME, --all, --session or --to");
     }
     FOR_EACH (item, GET_LIST(&rollback->changes, DiffResult.items)) {
-        if (rollback_command_check_namespace(rollback, GET(item, DiffItem.object)) != ERR_OK) {
-            return ERR_INVALID;
+        const struct doc *object = GET(item, DiffItem.object);
+        const bool is_namespace = GET_TEXT(object, HistoryObject.group).size == 0 &&
+                                  TEXT_IS(object, HistoryObject.resource, "namespaces");
+
+        if (arguments->namespace != NULL &&
+            !text_is(is_namespace ? GET_TEXT(object, HistoryObject.name)
+                                  : GET_TEXT(object, HistoryObject.namespace),
+                arguments->namespace)) {
+            return error_set(&rollback->error, ERR_INVALID,
+                "nothing was changed: the changes reach beyond the namespace %.63s, and -n cannot "
+                "select some of them; omit -n, or name the objects",
+                arguments->namespace);
         }
     }
     return ERR_OK;
@@ -631,28 +638,21 @@ static enum err check(struct rollback *rollback, bool only_gone)
 static enum err send_request(struct rollback *rollback, bool only_gone)
 {
     const struct arguments *arguments = rollback->arguments;
+    const bool is_new = arguments->revision != 0 || arguments->session != NULL ||
+                        arguments_list(&arguments->include_author) != NULL;
     struct doc request = doc_null(), answer = doc_null();
     bool is_mirror;
 
     TRY(make_request(rollback, only_gone, &request));
-    if (rollback_command_is_revert(arguments)) {
-        TRY(preview_revert(rollback, &request));
+    if (arguments->replace || is_new) {
+        TRY(check_server(rollback, is_new));
     }
-    if (arguments->replace) {
-        TRY(check_server(rollback));
-    }
-    /* A server of 0.10.0 would ignore exclusions. */
+    /* Only the plan shows which parts of a revert cannot be done. */
     if (arguments->apply_to == NULL &&
-        (is_guarded(rollback) || (rollback_command_has_filter(arguments) && !arguments->dry_run))) {
+        (is_guarded(rollback) || (rollback_command_is_revert(arguments) && !arguments->dry_run))) {
         TRY(preview(rollback, &request));
     }
-    TRY(post(rollback, &request, &answer));
-    if (GET_INT(&answer, RollbackResult.revision) != 0) {
-        rollback_command_note_partial(rollback, &answer);
-    } else if (GET_INT(&answer, RollbackResult.refused) == 0 ||
-               GET_BOOL(&answer, RollbackResult.mirror)) {
-        TRY(show_refusal(rollback, &answer, rollback_command_check_partial(rollback, &answer)));
-    }
+    TRY(post(rollback, &request, false, &answer));
     if (GET_INT(&answer, RollbackResult.entries) > 0 && arguments->dry_run) {
         warn_of_parts(rollback, &answer);
     } else if (GET_INT(&answer, RollbackResult.entries) > 0 && arguments->apply_to == NULL) {
@@ -668,10 +668,6 @@ static enum err send_request(struct rollback *rollback, bool only_gone)
     }
     if (arguments->fail_on_breakage || arguments->fail_on_uncertain) {
         TRY(plan_print_check_breakage(&answer, arguments->fail_on_uncertain, &rollback->error));
-    }
-    if (rollback->is_partial && !arguments->partial) { /* A server of 0.10.0 does not refuse it. */
-        return error_set(
-            &rollback->error, ERR_CONFLICT, "the changes are committed, but the result is partial");
     }
     return !is_mirror && GET_INT(&answer, RollbackResult.refused) > 0 ? ERR_REFUSED : ERR_OK;
 }

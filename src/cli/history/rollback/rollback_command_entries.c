@@ -141,7 +141,7 @@ enum err rollback_command_commit_entries(
                 ++count, revision, (long long)GET_INT(&response, RollbackResult.remaining));
         }
         differences += print_surprises(rollback, &response);
-        rollback_command_note_partial(rollback, &response);
+        rollback->is_partial |= GET_BOOL(&response, RollbackResult.partial);
         TRY(rollback_command_note_workloads(rollback, &response));
     }
     (void)doc_object_remove(plan, KEY_BYTES(RollbackResult.next));

@@ -10,8 +10,8 @@
 #include "cli/history/rollback/rollback_command.h"
 
 struct rollback {
-    const struct arguments *arguments;
-    const char *name; /* "rollback", "revert" or "undelete". */
+    struct arguments *arguments; /* A copy, which gets the answers to questions. */
+    const char *name;            /* "rollback", "revert" or "undelete". */
     struct kubectl_call call;
     struct arena arena;
     struct tree tree;
@@ -20,7 +20,7 @@ struct rollback {
     bool is_confirmed;    /* The user has been asked. */
     bool is_partial;      /* The result is, or may be, partial. */
     struct doc workloads; /* Those to wait for, as an array of PlanObject. */
-    bool lacks_workloads; /* A response had no such list. */
+    bool lacks_workloads; /* A response had no list that the server can judge. */
     bool has_written;     /* A response had changes. */
     struct error error;
 };
@@ -35,29 +35,8 @@ MUST_USE enum err rollback_command_post(struct rollback *rollback, const struct 
 MUST_USE enum err rollback_command_commit_entries(
     struct rollback *rollback, struct doc *plan, struct bytes resume);
 
-/* A session, revision or plan file is reverted as a whole, so -n must cover each of its objects.
- * ERR_INVALID. */
-MUST_USE enum err rollback_command_check_namespace(
-    struct rollback *rollback, const struct doc *object);
-
-/* Find the objects that one kubectl command changed, and set the revisions before and after it in
- * `request`. ERR_INVALID, ERR_NOT_FOUND, and the errors of kubectl_call_raw(). */
-MUST_USE enum err rollback_command_read_session(
-    struct rollback *rollback, const char *session, struct doc *request, struct doc *objects);
-
-/* The same for the entry or release of `reckon revert`. If the user has named objects, none are
- * added. */
-MUST_USE enum err rollback_command_read_revision(
-    struct rollback *rollback, struct doc *request, struct doc *objects);
-
-/* Set `is_partial` if `plan` says so. */
-void rollback_command_note_partial(struct rollback *rollback, const struct doc *plan);
-
-/* ERR_CONFLICT if the server would refuse the plan of this dry run as partial. */
-MUST_USE enum err rollback_command_check_partial(struct rollback *rollback, const struct doc *plan);
-
-/* The same for a revert, whose empty plan is a success only if the change is already undone. */
-MUST_USE enum err rollback_command_check_revert(struct rollback *rollback, const struct doc *plan);
+/* Add the revision, release or session to `request`. Errors as kubectl_call_namespace(). */
+MUST_USE enum err rollback_command_add_change(struct rollback *rollback, struct doc *request);
 
 /* Add the workloads of `response` to those to wait for. ERR_NO_MEMORY. */
 MUST_USE enum err rollback_command_note_workloads(
@@ -66,14 +45,21 @@ MUST_USE enum err rollback_command_note_workloads(
 /* If the command waits, do so until they are ready. ERR_TIMEOUT, ERR_UNSUPPORTED. */
 MUST_USE enum err rollback_command_wait(struct rollback *rollback);
 
-/* Whether --exclude, --exclude-author or --selector is given, and add them to the request. */
-bool rollback_command_has_filter(const struct arguments *arguments);
+/* Add the flags that exclude or include objects and authors to the request. */
 void rollback_command_add_filter(struct rollback *rollback, struct doc *request);
 
 /* ERR_REFUSED, after printing the command that leaves it out, if the response names a busy object.
  */
 MUST_USE enum err rollback_command_check_busy(
     struct rollback *rollback, const struct doc *response);
+
+/* Whether `plan` has an account that the user must include or exclude. */
+bool rollback_command_is_undecided(const struct doc *plan);
+
+/* Ask about these accounts, and add the answers to `request`. ERR_CANCELED. Without a terminal,
+ * print the command for each answer, and return ERR_REFUSED. */
+MUST_USE enum err rollback_command_decide(
+    struct rollback *rollback, const struct doc *plan, struct doc *request);
 
 /* Print the command that leaves out what a mirror cannot restore, if anything else remains. */
 void rollback_command_advise_obstacles(struct rollback *rollback, const struct doc *plan);

@@ -23,25 +23,9 @@ static bool is_mirror_time(const struct arguments *arguments, const struct doc *
            !text_read_uint(bytes_of_string(arguments->moment), &revision);
 }
 
-struct bytes rollback_command_line(const char *name, const struct arguments *arguments,
-    bool has_plan_file, const struct doc *answer, struct arena *arena)
+static struct bytes with_switches(struct bytes text, const struct arguments *arguments,
+    const struct doc *answer, struct arena *arena)
 {
-    const long long until = (long long)GET_INT(answer, RollbackResult.until);
-    const struct {
-        const char *name, *value;
-    } texts[] = {
-        {" --until ", until == 0 ? arguments->until : NULL},
-        {" -n ", arguments->namespace},
-        {" --exclude ", arguments_list(&arguments->exclude)},
-        {" --exclude-author ", arguments_list(&arguments->exclude_author)},
-        {" --selector ", arguments->selector},
-        {" --reason ", arguments->reason},
-        {" --data ", arguments->data},
-        {" --kubeconfig ", arguments->login},
-        {" --context ", arguments->context},
-        {" --apply-to ", arguments->apply_to},
-        {" --apply-context ", arguments->apply_context},
-    };
     const struct {
         const char *name;
         bool is_given;
@@ -56,6 +40,34 @@ struct bytes rollback_command_line(const char *name, const struct arguments *arg
         {" --delete-data", GET_INT(answer, RollbackResult.dataLoss) > 0},
         {" --allow-breakage",
             arguments->allow_breakage || GET_INT(answer, RollbackResult.breaks) > 0},
+    };
+
+    for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
+        text = text_format(
+            arena, "%.*s%s", TEXT_OF(text), switches[i].is_given ? switches[i].name : "");
+    }
+    return text;
+}
+
+struct bytes rollback_command_line(const char *name, const struct arguments *arguments,
+    bool has_plan_file, const struct doc *answer, struct arena *arena)
+{
+    const long long until = (long long)GET_INT(answer, RollbackResult.until);
+    const struct {
+        const char *name, *value;
+    } texts[] = {
+        {" --until ", until == 0 ? arguments->until : NULL},
+        {" -n ", arguments->namespace},
+        {" --exclude ", arguments_list(&arguments->exclude)},
+        {" --exclude-author ", arguments_list(&arguments->exclude_author)},
+        {" --include-author ", arguments_list(&arguments->include_author)},
+        {" --selector ", arguments->selector},
+        {" --reason ", arguments->reason},
+        {" --data ", arguments->data},
+        {" --kubeconfig ", arguments->login},
+        {" --context ", arguments->context},
+        {" --apply-to ", arguments->apply_to},
+        {" --apply-context ", arguments->apply_context},
     };
     struct bytes text = text_format(arena, "reckon %s", name);
 
@@ -89,9 +101,5 @@ struct bytes rollback_command_line(const char *name, const struct arguments *arg
             text = with_word(text, texts[i].name, texts[i].value, arena);
         }
     }
-    for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
-        text = text_format(
-            arena, "%.*s%s", TEXT_OF(text), switches[i].is_given ? switches[i].name : "");
-    }
-    return text;
+    return with_switches(text, arguments, answer, arena);
 }

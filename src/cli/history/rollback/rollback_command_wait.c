@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Follows the workloads of a committed rollback until they are ready.
+ * Asks the server whether the workloads of a committed rollback are ready, until they are.
  */
 #include "cli/history/rollback/rollback_command_impl.h"
 
@@ -9,22 +9,21 @@
 #include "api/client/api_resources.h"
 #include "api/http/url.h"
 #include "base/auto.h"
+#include "base/doc_json.h"
 #include "base/env_posix.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "cli/history/rollback/plan_print.h"
 #include "cli/output/terminal_prompt_linux.h"
 #include "cli/output/word_wrap.h"
-#include "history/rollback/execution/rollback_health.h"
 #include "schema/history/history_field.h"
-#include "state/object_doc.h"
 
 enum {
     ARENA_MAX = 256 << 20,
     PATH_SIZE_MAX = 1024,
     TIMEOUT_S = 300,
     POLL_MS = 1000,
-    READY_POLLS = 3 /* In a row, because a crashing container can be ready for a moment. */
+    REQUEST_MAX = 8 << 20
 };
 
 static bool waits(const struct arguments *arguments)
@@ -44,6 +43,7 @@ enum err rollback_command_note_workloads(struct rollback *rollback, const struct
     }
     rollback->lacks_workloads |= !HAS(response, RollbackResult.workloads);
     FOR_EACH (workload, GET_LIST(response, RollbackResult.workloads)) {
+        rollback->lacks_workloads |= !HAS(workload, AwaitedObject.version); /* As from 0.11.0. */
         if (!tree_has(&rollback->workloads, workload)) {
             TRY(doc_copy(workload, &rollback->arena, &copy));
             tree_append(&rollback->tree, &rollback->workloads, copy);
@@ -52,62 +52,102 @@ enum err rollback_command_note_workloads(struct rollback *rollback, const struct
     return rollback->tree.err;
 }
 
-/* Why the workload is not ready; empty if it is. */
-static struct bytes find_problem(
-    const struct kubectl_call *call, const struct doc *workload, struct arena *arena)
+/* A mirror lags behind, so it gets the object from its source. Empty if that cannot be read. */
+static struct doc read_source(
+    const struct arguments *arguments, const struct doc *workload, struct arena *arena)
 {
     AUTO(buffer_deinit) struct buffer name = {.size_max = PATH_SIZE_MAX};
-    const struct object_key key = {.group = GET_TEXT(workload, PlanObject.group),
-        .resource = GET_TEXT(workload, PlanObject.resource),
-        .namespace = GET_TEXT(workload, PlanObject.namespace),
-        .name = GET_TEXT(workload, PlanObject.name)};
-    const struct api_resource resource = {.group = key.group,
-        .version = bytes_of_string("v1"),
-        .plural = key.resource,
-        .is_namespaced = true};
-    const struct schema_kind *kind = object_doc_kind(&key);
-    struct bytes path = api_resource_path(&resource, key.namespace, arena), why = {0};
+    const struct kubectl_call call = {
+        .kubeconfig = arguments->apply_to, .context = arguments->apply_context, .is_quiet = true};
+    const struct bytes namespace = GET_TEXT(workload, AwaitedObject.namespace);
+    const struct api_resource resource = {.group = GET_TEXT(workload, AwaitedObject.group),
+        .version = GET_TEXT(workload, AwaitedObject.version),
+        .plural = GET_TEXT(workload, AwaitedObject.resource),
+        .is_namespaced = namespace.size > 0};
+    struct bytes path = api_resource_path(&resource, namespace, arena);
     struct error error = {0};
     struct doc object;
 
-    if (url_escape(key.name, &name) == ERR_OK && path.size > 0) {
+    if (url_escape(GET_TEXT(workload, AwaitedObject.name), &name) == ERR_OK && path.size > 0) {
         path = text_format(arena, "%.*s/%.*s", TEXT_OF(path), TEXT_OF(buffer_bytes(&name)));
     }
-    if (kind == NULL || name.size == 0 || path.size == 0 ||
-        kubectl_call_raw(
-            call, (const char *)path.base, bytes_of(NULL, 0), arena, &object, &error) != ERR_OK) {
-        return bytes_of_string("cannot be read");
-    }
-    if (rollback_health_of_doc(kind, &object, arena, &why) == ROLLBACK_HEALTHY) {
-        return bytes_of(NULL, 0);
-    }
-    return why.size > 0 ? why : bytes_of_string("is not ready");
+    return name.size > 0 && path.size > 0 &&
+                   kubectl_call_raw(&call, (const char *)path.base, bytes_of(NULL, 0), arena,
+                       &object, &error) == ERR_OK
+               ? object
+               : doc_object();
 }
 
-/* The number of workloads that are not ready. Unless they are printed, it stops at the first. */
-static unsigned count_unready(struct rollback *rollback, bool prints)
+/* Replace `*readiness` by the server's next verdict, which belongs to `arena`. It is null if there
+ * was none. */
+static void ask(
+    struct rollback *rollback, struct arena *arena, bool is_quiet, struct doc *readiness)
 {
-    const struct arguments *arguments = rollback->arguments;
+    AUTO(buffer_deinit) struct buffer text = {.size_max = REQUEST_MAX};
+    const int64_t passed = GET_INT(readiness, Readiness.passed);
+    struct doc request = doc_object(), body = doc_object(), list = doc_array(), response;
     struct kubectl_call call = rollback->call;
-    unsigned count = 0;
+    struct tree tree = {.arena = arena};
+    struct error error = {0};
 
-    if (arguments->apply_to != NULL) {
-        call = (struct kubectl_call){
-            .kubeconfig = arguments->apply_to, .context = arguments->apply_context};
+    arena_reset(arena);
+    FOR_EACH (workload, &rollback->workloads) {
+        struct doc item = tree_shallow(&tree, workload);
+
+        if (rollback->arguments->apply_to != NULL) {
+            SET_FIELD(&tree, &item, AwaitedObject.object,
+                read_source(rollback->arguments, workload, arena));
+        }
+        tree_append(&tree, &list, item);
     }
-    call.is_quiet = !prints;
-    for (uint32_t i = 0; i < rollback->workloads.count && (prints || count == 0); i++) {
-        AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
-        const struct doc *workload = &rollback->workloads.elements[i];
-        const struct bytes problem = find_problem(&call, workload, &arena);
+    SET_FIELD(&tree, &body, Readiness.workloads, list);
+    SET_FIELD(&tree, &body, Readiness.passed, doc_int(passed));
+    SET_FIELD(&tree, &request, RollbackRequest.readiness, body);
+    SET_FIELD(&tree, &request, RollbackRequest.dryRun, doc_bool(true));
+    call.is_quiet = is_quiet;
+    *readiness = doc_null();
+    if (tree.err == ERR_OK && doc_json_encode(&request, DOC_JSON_COMPACT, &text) == ERR_OK &&
+        kubectl_call_raw(
+            &call, "/record/rollback", buffer_bytes(&text), arena, &response, &error) == ERR_OK &&
+        HAS(&response, RollbackResult.readiness)) {
+        *readiness = *GET(&response, RollbackResult.readiness);
+    }
+}
 
-        count += problem.size > 0;
-        if (prints && problem.size > 0) {
-            word_wrap_format(stderr, "Not ready: %.*s: %.*s",
-                TEXT_OF(plan_print_name(workload, &arena)), TEXT_OF(problem));
+static bool is_final(const struct doc *readiness)
+{
+    return TEXT_IS(readiness, Readiness.verdict, "ready") ||
+           TEXT_IS(readiness, Readiness.verdict, "unknown");
+}
+
+/* An outage of the server is waited out. */
+static enum err await_verdict(struct rollback *rollback, struct env *env, uint64_t end_ms)
+{
+    AUTO(arena_deinit) struct arena arena = {.size_max = ARENA_MAX};
+    struct doc readiness = doc_null();
+    bool is_late;
+
+    do {
+        is_late = env_now_ms(env) >= end_ms;
+        ask(rollback, &arena, !is_late, &readiness);
+    } while (!is_final(&readiness) && (!is_late || GET_INT(&readiness, Readiness.passed) > 0) &&
+             env_posix_pause(env, POLL_MS) == ERR_OK);
+    FOR_EACH (workload, GET_LIST(&readiness, Readiness.workloads)) {
+        if (!TEXT_IS(workload, AwaitedObject.state, "ready")) {
+            word_wrap_format(stderr, "%s %.*s: %.*s",
+                TEXT_IS(workload, AwaitedObject.state, "unknown")
+                    ? "Warning: cannot judge the health of"
+                    : "Not ready:",
+                TEXT_OF(plan_print_name(workload, &arena)),
+                TEXT_OF(GET_TEXT(workload, AwaitedObject.why)));
         }
     }
-    return count;
+    return is_final(&readiness)
+               ? ERR_OK
+               : error_set(&rollback->error, ERR_TIMEOUT, "%s%s",
+                     rollback->has_written ? "the changes are made and stay, but " : "",
+                     readiness.type == DOC_NULL ? "the server gave no verdict on the workloads"
+                                                : "the workloads did not become ready");
 }
 
 enum err rollback_command_wait(struct rollback *rollback)
@@ -116,32 +156,22 @@ enum err rollback_command_wait(struct rollback *rollback)
     const uint64_t timeout_s = arguments->timeout != 0 ? arguments->timeout : TIMEOUT_S;
     const uint32_t count = rollback->workloads.count;
     AUTO(env_posix_destroy) struct env *env = NULL;
-    uint64_t end_ms;
-    unsigned ready = 0;
 
     if (!waits(arguments) || (count == 0 && !rollback->lacks_workloads)) {
         return ERR_OK;
     }
     (void)fflush(stdout);
     if (rollback->lacks_workloads && !arguments->wait) {
-        word_wrap_format(stderr, "Warning: the server does not say which workloads to wait for.");
+        word_wrap_format(
+            stderr, "Warning: the server cannot tell whether the workloads are ready.");
         return ERR_OK;
     }
     if (rollback->lacks_workloads || env_posix_create(&env) != ERR_OK) {
         return error_set(&rollback->error, ERR_UNSUPPORTED,
-            "the changes are made, but the server does not say which workloads to wait for");
+            "the changes are made, but the server cannot tell whether the workloads are ready");
     }
     word_wrap_format(stderr, "%sWaiting up to %llu s for %u workload%s.",
         rollback->has_written ? "The changes are made. " : "", (unsigned long long)timeout_s, count,
         count == 1 ? "" : "s");
-    end_ms = env_now_ms(env) + 1000 * timeout_s;
-    do {
-        ready = count_unready(rollback, false) == 0 ? ready + 1 : 0;
-        if (ready == READY_POLLS) {
-            return ERR_OK;
-        }
-    } while ((ready > 0 || env_now_ms(env) < end_ms) && env_posix_pause(env, POLL_MS) == ERR_OK);
-    (void)count_unready(rollback, true);
-    return error_set(&rollback->error, ERR_TIMEOUT, "%sthe workloads did not become ready",
-        rollback->has_written ? "the changes are made and stay, but " : "");
+    return await_verdict(rollback, env, env_now_ms(env) + 1000 * timeout_s);
 }

@@ -3,7 +3,6 @@
 
 #include "base/auto.h"
 #include "base/doc_msgpack.h"
-#include "base/pack.h"
 #include "base/text.h"
 #include "history/releases/gitops_tracking_record.h"
 #include "history/releases/release.h"
@@ -59,15 +58,6 @@ static const char *find_deployment(
     return sets_containers(change) ? "it deploys workloads" : NULL;
 }
 
-bool account_profile_is_certificate(const struct object *secret)
-{
-    const struct bytes type = object_peek_value(secret, "type", NULL);
-    struct pack_reader reader;
-
-    pack_reader_init(&reader, type);
-    return type.size > 0 && text_is(pack_read_str(&reader, SIZE_MAX), "kubernetes.io/tls");
-}
-
 static bool changes_member(const struct past_change *change, const char *name, const char *inner)
 {
     return !bytes_are_equal(object_peek_value(change->before, name, inner),
@@ -89,7 +79,6 @@ void account_profile_add(struct account_profile *profile, const struct past_chan
     const bool is_status =
         change->origin != NULL && text_is(change->origin->request.subresource, "status");
     struct object_key key;
-    bool is_secret;
 
     /* A rollback writes on behalf of others, and any request can update a quota's usage. */
     if (change->after == NULL || object_peek_has(change->after, "metadata", "deletionTimestamp") ||
@@ -98,14 +87,10 @@ void account_profile_add(struct account_profile *profile, const struct past_chan
         object_key_decode(change->key, &key) != ERR_OK || text_is(key.resource, "resourcequotas")) {
         return;
     }
-    is_secret = key.group.size == 0 && text_is(key.resource, "secrets");
     if (profile->deployment == NULL) {
         profile->deployment = find_deployment(change, &key, is_status);
     }
     profile->has_status |= is_status || is_plain_status_update(change, &key);
-    profile->has_certificate |= is_secret && account_profile_is_certificate(change->after);
-    profile->has_secret |= is_secret;
-    profile->has_other |= !is_secret;
     object_unref(object_map_put(
         &profile->written, object_create(&(struct object_parts){.key = change->key,
                                .uid = object_uid(change->after),
@@ -167,10 +152,6 @@ struct account_role account_profile_role(const struct account_profile *profile)
         return (struct account_role){
             true, "an operator, because it writes the status of objects", false};
     }
-    if (profile->has_certificate) {
-        return (struct account_role){true, "an operator, because it writes TLS Secrets", true};
-    }
-    return profile->has_secret && !profile->has_other
-               ? (struct account_role){true, "an operator, because it writes only Secrets", true}
-               : (struct account_role){.why = "nothing shows that it is an operator"};
+    return (struct account_role){
+        .why = "nothing shows that it is an operator", .is_doubtful = true};
 }

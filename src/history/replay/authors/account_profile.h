@@ -21,14 +21,14 @@ enum { ACCOUNT_PROFILE_CHANGES_MAX = 1000 };
 struct account_profile {
     bool needs_objects;     /* Set by the caller: complete `written` even if the account deploys. */
     const char *deployment; /* How it has deployed something; NULL: it has not. */
-    bool has_status, has_certificate, has_secret, has_other; /* What it has written. */
+    bool has_status;        /* It has written a status. */
     struct object_map written; /* The objects that it has created or updated, with empty bodies. */
 };
 
 struct account_role {
     bool is_operator;
     const char *why;  /* Static, and names no object. */
-    bool is_doubtful; /* Only Secrets suggest an operator, and a pipeline writes those too. */
+    bool is_doubtful; /* It has neither deployed anything nor written a status. */
 };
 
 void account_profile_deinit(struct account_profile *profile);
@@ -39,9 +39,6 @@ void account_profile_add(struct account_profile *profile, const struct past_chan
 /* Add the changes of `user` up to revision `to`. Errors as past_changes(). */
 MUST_USE enum err account_profile_read(struct account_profile *profile, const struct past_log *log,
     struct bytes user, uint64_t since, uint64_t to);
-
-/* Whether the Secret has the type kubernetes.io/tls. */
-bool account_profile_is_certificate(const struct object *secret);
 
 struct account_role account_profile_role(const struct account_profile *profile);
 

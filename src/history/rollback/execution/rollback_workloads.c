@@ -14,6 +14,7 @@
 #include "schema/field/field.h"
 #include "schema/pod/pod_references.h"
 #include "state/object_doc.h"
+#include "state/registry/type_registry.h"
 
 enum { POD_ARENA_MAX = 64 << 20 };
 
@@ -33,15 +34,25 @@ static void put(struct object_map *set, const struct object *object)
     object_unref(object_map_put(set, object_ref((void *)(uintptr_t)object)));
 }
 
-static void add(struct object_map *workloads, const struct view *now, const struct object *member)
+const struct schema_kind *rollback_workloads_kind(
+    const struct rollback_source *source, const struct object_key *key)
 {
-    const struct object *object = rollback_owner_top(now, member);
+    const struct schema_kind *kind = registry_kind_of(source->now, key);
+
+    return kind != NULL ? kind : registry_kind_of(source->then, key);
+}
+
+/* `wanted` is the planned document of `member`, or NULL. */
+static void add(struct object_map *workloads, const struct rollback_source *source,
+    const struct object *member, const struct doc *wanted)
+{
+    const struct object *object = rollback_owner_top(source->now, member);
     const struct object_key key = lookup_key(object);
-    const struct schema_kind *kind = object_doc_kind(&key);
+    const struct schema_kind *kind = rollback_workloads_kind(source, &key);
     struct object_owner owner;
 
     /* Pods and ReplicaSets come and go with their controller. */
-    if (kind != NULL && rollback_health_applies(kind) && kind->builtin != KIND_JOB &&
+    if (kind != NULL && rollback_health_is_awaited(kind, wanted) && kind->builtin != KIND_JOB &&
         !((kind->builtin == KIND_POD || kind->builtin == KIND_REPLICA_SET) &&
             object_peek_controller(object, &owner))) {
         put(workloads, object);
@@ -83,7 +94,7 @@ static enum err examine_pod(struct search *search, const struct object *object)
 }
 
 static enum err add_users(
-    struct search *search, const struct view *now, struct object_map *workloads)
+    struct search *search, const struct rollback_source *source, struct object_map *workloads)
 {
     struct object_map_cursor cursor;
     const struct object *input, *pod;
@@ -96,11 +107,11 @@ static enum err add_users(
 
         namespace = is_first || bytes_are_equal(own, namespace) ? own : bytes_of(NULL, 0);
     }
-    lookup_list(&pods, now, KIND_POD, namespace);
+    lookup_list(&pods, source->now, KIND_POD, namespace);
     while (search->inputs.count > 0 && (pod = view_list_next(&pods)) != NULL) {
         TRY(examine_pod(search, pod));
         if (search->is_user && !rollback_is_terminating(pod)) {
-            add(workloads, now, pod);
+            add(workloads, source, pod, NULL);
         }
     }
     return ERR_OK;
@@ -110,23 +121,22 @@ static enum err add_users(
 static void add_unready(const struct rollback_source *source, const struct rollback_scope *scope,
     struct object_map *workloads)
 {
-    static const enum builtin KINDS[] = {KIND_DEPLOYMENT, KIND_STATEFUL_SET, KIND_DAEMON_SET};
+    struct object_map_cursor cursor;
+    const struct object *object;
 
-    for (size_t i = 0; i < sizeof KINDS / sizeof KINDS[0]; i++) {
-        const struct object *object;
-        struct view_list list;
+    object_map_seek(&cursor, view_map(source->now), bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        AUTO(arena_deinit) struct arena arena = {.size_max = POD_ARENA_MAX};
+        const struct object_key key = lookup_key(object);
+        const struct schema_kind *kind =
+            rollback_scope_covers(scope, &key) ? registry_kind_of(source->now, &key) : NULL;
+        struct bytes why;
 
-        lookup_list(&list, source->now, KINDS[i], bytes_of(NULL, 0));
-        while ((object = view_list_next(&list)) != NULL) {
-            AUTO(arena_deinit) struct arena arena = {.size_max = POD_ARENA_MAX};
-            const struct object_key key = lookup_key(object);
-            struct bytes why;
-
-            if (rollback_scope_covers(scope, &key) && !rollback_is_terminating(object) &&
-                !rollback_filter_excludes(source, scope, &key) &&
-                rollback_health_of(object, &arena, &why) != ROLLBACK_HEALTHY) {
-                put(workloads, object);
-            }
+        if (kind != NULL && kind->builtin != KIND_POD && kind->builtin != KIND_REPLICA_SET &&
+            rollback_health_is_awaited(kind, NULL) && !rollback_is_terminating(object) &&
+            !rollback_filter_excludes(source, scope, &key) &&
+            rollback_health_judge(source->now, kind, object, &arena, &why) >= ROLLBACK_WAITING) {
+            add(workloads, source, object, NULL);
         }
     }
 }
@@ -149,7 +159,7 @@ enum err rollback_workloads_find(const struct rollback *plan, const struct rollb
         const struct object_key key = rollback_scope_key(scope);
 
         if (view_get(now, &key) != NULL) {
-            add(workloads, now, view_get(now, &key));
+            add(workloads, source, view_get(now, &key), NULL);
         }
     }
     for (uint32_t i = 0; i < plan->count; i++) {
@@ -160,7 +170,7 @@ enum err rollback_workloads_find(const struct rollback *plan, const struct rollb
         if (object == NULL) {
             continue;
         }
-        add(workloads, now, object);
+        add(workloads, source, object, &step->wanted);
         if (!is_removal(step) && (kind == KIND_CONFIG_MAP || kind == KIND_SECRET)) {
             put(&search.inputs, object);
         }
@@ -171,10 +181,13 @@ enum err rollback_workloads_find(const struct rollback *plan, const struct rollb
 
         if (line->effect == ROLLBACK_WARNS && text_is(line->key.group, "apps") &&
             view_get(now, &line->key) != NULL) {
-            add(workloads, now, view_get(now, &line->key));
+            add(workloads, source, view_get(now, &line->key), NULL);
+        } else if (line->effect == ROLLBACK_RUNS_JOB &&
+                   view_get(source->then, &line->key) != NULL) {
+            put(workloads, view_get(source->then, &line->key));
         }
     }
-    TRY(add_users(&search, now, workloads));
+    TRY(add_users(&search, source, workloads));
     for (uint32_t i = 0; i < plan->count; i++) {
         if (is_removal(&plan->steps[i])) {
             object_unref(object_map_delete(workloads, object_key_encoded(plan->steps[i].now)));
@@ -183,7 +196,8 @@ enum err rollback_workloads_find(const struct rollback *plan, const struct rollb
     for (uint32_t i = 0; i < plan->consequences_count; i++) {
         struct object_key_bytes key;
 
-        if (plan->consequences[i].effect == ROLLBACK_COLLECTS &&
+        if ((plan->consequences[i].effect == ROLLBACK_COLLECTS ||
+                plan->consequences[i].effect == ROLLBACK_DELETES_DATA) &&
             object_key_encode(&plan->consequences[i].key, &key) == ERR_OK) {
             object_unref(object_map_delete(workloads, object_key_bytes_of(&key)));
         }

@@ -8,6 +8,8 @@
 #include "history/rollback/rollback_impl.h"
 #include "history/rollback/scope/rollback_filter.h"
 #include "history/rollback/scope/rollback_managers.h"
+#include "history/rollback/scope/rollback_owner.h"
+#include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_custom.h"
 
@@ -15,22 +17,6 @@ struct bytes rollback_authors_explain(struct tree *tree, const struct rollback_a
 {
     return text_format(
         tree->arena, "%.*s maintains it: to roll it back anyway, name it", TEXT_OF(author->name));
-}
-
-bool rollback_authors_is_in_doubt(const struct rollback_source *source,
-    struct rollback_author *author, const struct object *object)
-{
-    return rollback_authors_role(source, author).is_doubtful &&
-           !account_profile_is_certificate(object) &&
-           !object_peek_has(object, "metadata", "ownerReferences");
-}
-
-struct bytes rollback_authors_explain_doubt(struct tree *tree, const struct rollback_author *author)
-{
-    return text_format(tree->arena,
-        "%.*s may be an operator or a pipeline: name the object to roll it back, or keep the "
-        "change with --exclude-author",
-        TEXT_OF(author->name));
 }
 
 static bool is_reverted(const struct rollback_source *source, const struct rollback_writes *writes)
@@ -293,4 +279,31 @@ uint32_t rollback_authors_count(const struct rollback *rollback,
         count += may_read(source->data, object_key_encoded(object));
     }
     return count;
+}
+
+void rollback_authors_find_undecided(const struct rollback *rollback,
+    const struct rollback_source *source, const struct rollback_scope *scope)
+{
+    struct rollback_writers *writers = &source->history->writers;
+
+    for (struct rollback_author *author = writers->authors; author != NULL; author = author->next) {
+        author->is_undecided = false;
+    }
+    for (uint32_t i = 0; i < rollback->count; i++) {
+        const struct rollback_step *step = &rollback->steps[i];
+        const struct object *object = step->now != NULL ? step->now : step->then;
+
+        if (step->kind->builtin != KIND_SECRET || step->verb >= ROLLBACK_RESTART ||
+            rollback_scope_names(scope, &step->key)) {
+            continue;
+        }
+        for (struct rollback_writes *writes =
+                 rollback_writers_find(writers, object_key_encoded(object))->writes;
+             writes != NULL; writes = writes->next) {
+            writes->author->is_undecided |=
+                is_reverted(source, writes) &&
+                !rollback_filter_has_author(source->filter, writes->author->name) &&
+                rollback_authors_role(source, writes->author).is_doubtful;
+        }
+    }
 }

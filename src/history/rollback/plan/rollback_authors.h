@@ -31,13 +31,6 @@ struct account_role rollback_authors_role(
 /* The reason that a plan gives for keeping an operator's change. */
 struct bytes rollback_authors_explain(struct tree *tree, const struct rollback_author *author);
 
-/* Whether keeping this operator's change of the object would rest on a guess. The plan is then
- * partial, and rollback_authors_explain_doubt() gives the reason. */
-bool rollback_authors_is_in_doubt(const struct rollback_source *source,
-    struct rollback_author *author, const struct object *object);
-struct bytes rollback_authors_explain_doubt(
-    struct tree *tree, const struct rollback_author *author);
-
 /* Apply the changes that stay to `subject->was`. */
 struct rollback_kept rollback_authors_keep(
     struct rollback_planner *planner, struct rollback_subject *subject);
@@ -59,5 +52,10 @@ const struct rollback_author *rollback_authors_only_operator(
  * key `may_read` holds count. Returns the number of those that the filter has left out. */
 uint32_t rollback_authors_count(const struct rollback *rollback,
     const struct rollback_source *source, bool (*may_read)(void *data, struct bytes key));
+
+/* Set `is_undecided` of the accounts whose change of a Secret the plan undoes, although nothing
+ * shows whether they are operators. Secrets that `scope` names do not count. */
+void rollback_authors_find_undecided(const struct rollback *rollback,
+    const struct rollback_source *source, const struct rollback_scope *scope);
 
 #endif

@@ -6,7 +6,9 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "history/rollback/rollback_impl.h"
+#include "history/rollback/scope/rollback_filter.h"
 #include "history/rollback/scope/rollback_owner.h"
+#include "schema/field/field.h"
 #include "state/view_resource.h"
 
 static struct bytes read_annotation(const struct object *account)
@@ -54,6 +56,11 @@ struct account_role rollback_authors_role(
 
     if (author->kind != AUTHORSHIP_ACCOUNT) {
         return role;
+    }
+    FOR_EACH (name, source->filter != NULL ? source->filter->included : NULL) {
+        if (rollback_filter_is_author(author->name, doc_bytes(name))) {
+            return (struct account_role){.why = "included"};
+        }
     }
     if (text_is(annotation, "false")) {
         return (struct account_role){.why = "its annotation says that it is no operator"};

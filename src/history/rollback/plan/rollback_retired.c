@@ -257,10 +257,6 @@ enum err rollback_retired_leave(
     deleter = rollback_history_deleter(planner->source->history, subject->then);
     maintainer = find_operator(planner, subject->kind, subject->then);
     reason = rollback_authors_explain(planner->tree, maintainer);
-    if (rollback_authors_is_in_doubt(planner->source, maintainer, subject->then)) {
-        line.keep = ROLLBACK_KEEP_UNMET;
-        reason = rollback_authors_explain_doubt(planner->tree, maintainer);
-    }
     line.why = text_format(planner->tree->arena, "deleted since%s; %.*s",
         deleter->kind == AUTHORSHIP_UNKNOWN ? ", by an unknown author" : "", TEXT_OF(reason));
     return rollback_add_consequence(planner->rollback, &line);

@@ -18,7 +18,8 @@ struct rollback_filter {
     /* An empty namespace or name matches any, and a name may end in "*". */
     const struct object_key *objects;
     uint32_t objects_count;
-    const struct doc *authors; /* An array of names, or NULL. */
+    const struct doc *authors;  /* An array of names, or NULL. */
+    const struct doc *included; /* The same, of accounts that do not count as operators. */
     struct label_selector selector;
     bool is_given; /* The request has any of these. */
 };

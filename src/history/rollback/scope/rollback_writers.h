@@ -23,6 +23,7 @@ struct rollback_author {
     bool needs_profile, has_profile;
     struct account_profile profile;
     bool may_have_reacted; /* The latest plan changes an object that it writes. */
+    bool is_undecided;     /* From rollback_authors_find_undecided(). */
     uint32_t undone, kept; /* Objects, from rollback_authors_count(). */
     struct rollback_author *next;
 };

@@ -45,7 +45,7 @@ TEST_WITH(arguments_become_the_request, setup, teardown)
         "true,"
         "\"restart\":true,\"objects\":[{\"resource\":\"configmaps\",\"namespace\":\"shop\","
         "\"name\":\"settings\"}],\"ifTooLarge\":\"preview\",\"sequence\":true,\"reportBusy\":"
-        "true}");
+        "true,\"reportUndecided\":true}");
     assert_non_null(strstr(rig.out,
         "restore   configmap/settings  data.colour: red → blue\n"
         "          old values stay in use until restart: pod/a, pod/b\n"
@@ -96,31 +96,15 @@ TEST_WITH(remaining_differences_are_reported, setup, teardown)
     assert_non_null(strstr(rig.out, "the differences above are kept"));
 }
 
-TEST_WITH(a_conflict_on_a_server_that_does_not_judge_it_is_not_done, setup, teardown)
+TEST_WITH(a_server_of_the_last_release_gets_no_revision, setup, teardown)
 {
-    kubectl_paper_answer(&paper,
-        "{\"to\":7,\"revision\":9,\"changes\":[{\"action\":\"restore\",\"kind\":\"configmap\","
-        "\"name\":\"a\"}],\"consequences\":[{\"effect\":\"keep\",\"kind\":\"configmap\","
-        "\"name\":\"a\"}]}",
-        0);
+    kubectl_paper_answer(&paper, "{\"gitVersion\":\"v1.34.0+reckon-0.11.0\"}", 0);
+    assert_int_equal(reckon_rig_run(&rig, "revert", "700", NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err, "needs a server of 0.12.0"));
     assert_int_equal(
-        reckon_rig_run(&rig, "rollback", "cm/a", "-n", "shop", "--to=7", "--until=8", NULL),
+        reckon_rig_run(&rig, "rollback", "ns/a", "--to=700", "--include-author=ci", NULL),
         EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.out, "Partly reverted: revision 9."));
-    assert_non_null(strstr(rig.err, "are committed, but the result is partial"));
-    assert_int_equal(reckon_rig_run(&rig, "rollback", "cm/a", "-n", "shop", "--to=7", "--until=8",
-                         "--partial", NULL),
-        0);
-    assert_non_null(strstr(rig.out, "Partly reverted: revision 9."));
-}
-
-TEST_WITH(a_server_that_ignores_exclusions_gets_only_a_dry_run, setup, teardown)
-{
-    kubectl_paper_answer(&paper, "{\"to\":4703,\"changes\":[]}", 0);
-    assert_int_equal(
-        reckon_rig_run(&rig, "rollback", "ns/shop", "--to=4703", "--exclude=secrets", NULL),
-        EXIT_CODE_FAILED);
-    assert_non_null(strstr(rig.err, "too old for exclusions"));
+    assert_string_equal(kubectl_paper_request(&paper), "");
 }
 
 TEST_WITH(everything_is_named_with_its_namespace, setup, teardown)
@@ -130,7 +114,7 @@ TEST_WITH(everything_is_named_with_its_namespace, setup, teardown)
     assert_string_equal(kubectl_paper_request(&paper),
         "{\"command\":\"reckon "
         "rollback\",\"to\":\"4703\",\"restart\":true,\"ifTooLarge\":\"preview\",\"sequence\":"
-        "true,\"reportBusy\":true}");
+        "true,\"reportBusy\":true,\"reportUndecided\":true}");
     assert_non_null(strstr(rig.out, "restore   configmap/settings -n shop  data.colour"));
     assert_non_null(strstr(rig.out, "Done, in one entry: revision 4714.\n"));
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "--to", "4703", "--json", NULL), 0);
@@ -172,7 +156,8 @@ TEST_WITH(a_plan_file_needs_no_other_arguments, setup, teardown)
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--plan", path, "--dry-run", NULL), 0);
     assert_string_equal(kubectl_paper_request(&paper),
         "{\"command\":\"reckon "
-        "rollback\",\"changes\":{\"from\":4703,\"items\":[]},\"dryRun\":true,\"reportBusy\":true}");
+        "rollback\",\"changes\":{\"from\":4703,\"items\":[]},\"dryRun\":true,\"reportBusy\":true,"
+        "\"reportUndecided\":true}");
     assert_string_equal(rig.out, "Nothing to do: no changes from the plan.\n");
     kubectl_paper_answer(&paper, answer, 0);
     assert_int_equal(
@@ -187,10 +172,7 @@ TEST_WITH(a_plan_file_needs_no_other_arguments, setup, teardown)
 
 TEST_WITH(a_namespace_flag_is_never_ignored, setup, teardown)
 {
-    kubectl_paper_answer(&paper,
-        "{\"items\":[{\"object\":{\"resource\":\"secrets\",\"namespace\":\"shop\",\"name\":\"a\"}}]"
-        "}",
-        0);
+    kubectl_paper_answer(&paper, answer, 0);
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--all", "-n", "shop", "--to", "99", NULL),
         EXIT_CODE_USAGE);
     assert_non_null(strstr(rig.err, "use: reckon rollback ns/shop\n"));
@@ -200,29 +182,30 @@ TEST_WITH(a_namespace_flag_is_never_ignored, setup, teardown)
         reckon_rig_run(&rig, "rollback", "-n", "shop", "--to", "99", NULL), EXIT_CODE_USAGE);
     assert_non_null(strstr(rig.err, "use: reckon rollback ns/shop\n"));
     assert_null(strstr(rig.err, "--all"));
-    assert_int_equal(
-        reckon_rig_run(&rig, "rollback", "--session", "s", "-n", "other", NULL), EXIT_CODE_FAILED);
     assert_string_equal(kubectl_paper_request(&paper), "");
     assert_int_equal(reckon_rig_run(&rig, "rollback", "--session", "s", "-n", "shop", NULL), 0);
+    assert_non_null(strstr(kubectl_paper_request(&paper),
+        "\"enforceNamespace\":true,\"namespace\":\"shop\",\"session\":\"s\""));
 }
 
-/* The fake kubectl has one answer, so it is both the result and the Deployment. */
-static void answer_with_available(int count)
+#define WEB "\"kind\":\"deployment\",\"namespace\":\"shop\",\"name\":\"web\",\"version\":\"v1\""
+
+/* The fake kubectl has one answer, so it is both the result and the verdict. */
+static void answer_with_verdict(const char *state)
 {
     char text[512];
 
     (void)snprintf(text, sizeof text,
-        "{\"to\":7,\"revision\":9,\"changes\":[{\"action\":\"restore\"}],\"workloads\":[{\"group\":"
-        "\"apps\",\"resource\":\"deployments\",\"kind\":\"deployment\",\"namespace\":\"shop\","
-        "\"name\":\"web\"}],\"spec\":{\"replicas\":2},\"status\":{\"replicas\":2,"
-        "\"updatedReplicas\":2,\"availableReplicas\":%d}}",
-        count);
+        "{\"to\":7,\"revision\":9,\"changes\":[{\"action\":\"restore\"}],\"workloads\":[{" WEB "}],"
+        "\"readiness\":{\"verdict\":\"%s\",\"workloads\":[{" WEB ",\"state\":\"%s\",\"why\":"
+        "\"1 of 2 pods are available\"}]}}",
+        state, state);
     kubectl_paper_answer(&paper, text, 0);
 }
 
 TEST_WITH(the_wait_fails_unless_the_workloads_become_ready, setup, teardown)
 {
-    answer_with_available(1);
+    answer_with_verdict("waiting");
     assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/shop", "--to", "700", NULL), 0);
     assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/shop", "--to", "700", "--wait",
                          "--timeout", "1", NULL),
@@ -230,10 +213,12 @@ TEST_WITH(the_wait_fails_unless_the_workloads_become_ready, setup, teardown)
     assert_non_null(strstr(rig.err, "deployment/web -n shop: 1 of 2 pods are available"));
     assert_non_null(strstr(rig.err, "the changes are made and stay"));
     assert_null(strstr(rig.out, "Done"));
-    answer_with_available(2);
+    answer_with_verdict("unknown");
     assert_int_equal(reckon_rig_run(&rig, "undelete", "ns/shop", "--wait", NULL), 0);
-    assert_non_null(
-        strstr(kubectl_paper_words(&paper), "/apis/apps/v1/namespaces/shop/deployments/web"));
+    assert_non_null(strstr(rig.err, "cannot judge the health of deployment/web"));
+    answer_with_verdict("ready");
+    assert_int_equal(reckon_rig_run(&rig, "undelete", "ns/shop", "--wait", NULL), 0);
+    assert_non_null(strstr(kubectl_paper_request(&paper), "{\"readiness\":{\"workloads\":[{" WEB));
     assert_non_null(strstr(rig.out, "Done"));
     kubectl_paper_answer(&paper, answer, 0);
     assert_int_equal(reckon_rig_run(&rig, "undelete", "ns/shop", "--wait", NULL), EXIT_CODE_FAILED);
@@ -288,12 +273,32 @@ TEST_WITH(a_terminal_is_asked_before_a_deletion, setup, teardown)
         "{\"command\":\"reckon "
         "rollback\",\"to\":15,\"restart\":true,\"objects\":[{\"resource\":\"namespaces\",\"name\":"
         "\"shop\"}],"
-        "\"ifTooLarge\":\"preview\",\"sequence\":true,\"reportBusy\":true,\"plan\":\"70-ab\"}");
+        "\"ifTooLarge\":\"preview\",\"sequence\":true,\"reportBusy\":true,\"reportUndecided\":true,"
+        "\"plan\":\"70-ab\"}");
     assert_int_equal(fake_terminal_run("n\n", screen, roll_back_shop, screen), 0);
     assert_null(strstr(screen, "Continue?"));
     kubectl_paper_answer(&paper, answer, 0);
     assert_int_equal(fake_terminal_run("n\n", screen, roll_back_shop, NULL), 0);
     assert_null(strstr(screen, "Continue?"));
+}
+
+TEST_WITH(a_terminal_is_asked_about_an_undecided_account, setup, teardown)
+{
+    kubectl_paper_answer(&paper,
+        "{\"to\":700,\"changes\":[],\"refusal\":\"undecided\",\"dataLoss\":1,\"authors\":[{"
+        "\"name\":"
+        "\"ci\",\"action\":\"undo\",\"undecided\":true}]}",
+        0);
+    /* The fake server never accepts an answer, so the last one cancels. */
+    assert_int_equal(
+        fake_terminal_run("y\nn\nn\n", screen, roll_back_shop, NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(kubectl_paper_request(&paper), "\"includeAuthors\":[\"ci\"]"));
+    assert_int_equal(
+        fake_terminal_run("n\ny\nn\nn\n", screen, roll_back_shop, NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(kubectl_paper_request(&paper), "\"excludeAuthors\":[\"ci\"]"));
+    assert_int_equal(reckon_rig_run(&rig, "rollback", "ns/a", "--to=700", NULL), EXIT_CODE_FAILED);
+    assert_non_null(strstr(rig.err, "reckon rollback ns/a --to 700 --include-author ci\n"));
+    assert_non_null(strstr(rig.err, "reckon rollback ns/a --to 700 --exclude-author ci\n"));
 }
 
 TEST_WITH(a_script_is_stopped_only_for_a_likely_slip, setup, teardown)

@@ -19,7 +19,8 @@ TEST(a_deleted_object_is_restored_to_its_last_version)
         "undelete\",\"replace\":true,\"onlyGone\":true,\"restart\":true,"
         "\"objects\":[{\"resource\":\"namespaces\",\"name\":\"shop\"}]"
         ","
-        "\"ifTooLarge\":\"preview\",\"sequence\":true,\"reportBusy\":true}");
+        "\"ifTooLarge\":\"preview\",\"sequence\":true,\"reportBusy\":true,\"reportUndecided\":"
+        "true}");
     assert_string_equal(
         rig.out, "Nothing to do: no changes to restore revision 7 (2026-12-21T02:06:02Z).\n");
     assert_int_equal(reckon_rig_run(&rig, "undelete", "--all", NULL), EXIT_CODE_USAGE);

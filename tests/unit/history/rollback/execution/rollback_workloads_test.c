@@ -33,6 +33,8 @@ TEST_WITH(written_and_named_workloads_are_followed, NULL, script_teardown)
     expect("deploy/d; then; name deploy/d", "deploy/d");
     expect("then; deploy/d; name deploy/d", NULL);
     expect("job/j; then; delete job/j", NULL);
+    expect("pvc/data; then; name pvc/data", "pvc/data");
+    expect("crd/widgets; widget/w; then; widget/w spec.size: 2", "widget/w");
 }
 
 TEST_WITH(an_unready_user_of_a_restored_object_is_followed, NULL, script_teardown)

@@ -35,17 +35,43 @@ TEST_WITH(a_deployment_before_the_target_counts_too, NULL, script_teardown)
     PLAN("as operator; deploy/d; cm/a data.k: old; then; cm/a data.k: new", "restore cm/a []");
 }
 
-TEST_WITH(an_operator_is_known_by_statuses_or_secrets, NULL, script_teardown)
+static bool is_undecided(const char *commands)
 {
-    script_given("cm/a data.k: old; secret/s data.k: b2xk; " TLS "b2xk; then; as account");
-    PLAN("cm/a data.k: new", "restore cm/a []");
-    PLAN("secret/s data.k: bmV3", "keep secret/s [or a pipeline]");
-    assert_true(rollback_is_unmet(&script.plan, &script.plan.consequences[0], false));
-    PLAN("secret/s data.k: bmV3; delete secret/s", "keep secret/s [or a pipeline]");
-    assert_true(rollback_is_unmet(&script.plan, &script.plan.consequences[0], false));
-    PLAN("secret/s data.k: bmV3; quota/q; delete quota/q", "keep secret/s");
-    PLAN("secret/s data.k: bmV3; cm/a data.k: new", "restore secret/s, restore cm/a");
-    PLAN(TLS "bmV3; cm/a data.k: new", "keep secret/tls [maintains it], keep cm/a [or a pipeline]");
+    bool has_any = false;
+
+    script_run(commands);
+    assert_int_equal(script_plan(), ERR_OK);
+    rollback_authors_find_undecided(&script.plan, &script.source, script.scopes);
+    for (const struct rollback_author *author = script.history.writers.authors; author != NULL;
+         author = author->next) {
+        has_any |= author->is_undecided;
+    }
+    return has_any;
+}
+
+TEST_WITH(a_secret_of_an_account_without_evidence_needs_a_decision, NULL, script_teardown)
+{
+    script_given("sa/account; cm/a data.k: old; " TLS "b2xk; then; as account");
+    assert_true(is_undecided(TLS "bmV3"));
+    assert_true(is_undecided(TLS "bmV3; cm/a data.k: new"));
+    assert_true(is_undecided("delete secret/tls"));
+    assert_true(is_undecided("secret/new"));
+    assert_true(is_undecided(TLS "bmV3; " ANNOTATES("other")));
+    assert_false(is_undecided(TLS "bmV3; " ANNOTATES("'false'")));
+    assert_false(is_undecided("cm/a data.k: new"));
+    assert_false(is_undecided(TLS "bmV3; deploy/d"));
+    assert_false(is_undecided(TLS "bmV3; name secret/tls"));
+    assert_false(is_undecided(TLS "bmV3; as user; secret/tls data.j: bmV3; exclude "
+                                  "system:serviceaccount:default:account"));
+    assert_false(is_undecided("after; " TLS "bmV3"));
+    assert_false(is_undecided("as operator; " TLS "bmV3"));
+    assert_false(is_undecided("as user; " TLS "bmV3"));
+}
+
+TEST_WITH(secrets_do_not_make_an_operator, NULL, script_teardown)
+{
+    script_given("cm/a data.k: old; " TLS "b2xk; then; as account");
+    PLAN(TLS "bmV3; cm/a data.k: new", "restore secret/tls, restore cm/a");
     PLAN(TLS "bmV3; name secret/tls", "restore secret/tls [earlier value]");
     PLAN(TLS "bmV3; --no-history", "restore secret/tls []");
     PLAN("as user; " TLS "bmV3", "restore secret/tls [replaced by user]");
@@ -57,7 +83,7 @@ TEST_WITH(an_annotation_overrides_the_log_and_outlasts_the_plan, NULL, script_te
     PLAN("cm/a data.k: new; deploy/d; " ANNOTATES("'true'"),
         "keep cm/a, keep deploy/d, keep sa/account [only if you name it]");
     PLAN(TLS "bmV3; " ANNOTATES("'false'"), "restore secret/tls, keep sa/account");
-    PLAN(TLS "bmV3; " ANNOTATES("other"), "keep secret/tls, keep sa/account");
+    PLAN(TLS "bmV3; " ANNOTATES("other"), "restore secret/tls, keep sa/account");
     PLAN(ANNOTATES("'true'") "; name sa/account", "restore sa/account");
     PLAN(ANNOTATES("'true'") "; then; as account; cm/a data.k: new; as user; delete sa/account",
         "keep cm/a, undelete sa/account");
@@ -139,7 +165,8 @@ TEST_WITH(a_job_that_a_queue_admitted_goes_on_running, NULL, script_teardown)
 TEST_WITH(a_mirror_takes_each_field_manager_for_an_account, NULL, script_teardown)
 {
     script_given(TLS "b2xk; cm/a; --mirror; then");
-    PLAN("as manager issuer; " TLS "bmV3", "keep secret/tls [issuer maintains it]");
+    PLAN("as manager issuer; " TLS "bmV3", "restore secret/tls");
+    assert_true(is_undecided("as manager issuer; " TLS "bmV3"));
     PLAN("as manager kubectl-edit; " TLS "bmV3", "restore secret/tls");
     PLAN("as manager shipit; cm/a data.k: new", "restore cm/a");
     PLAN("as unknown; " TLS "bmV3", "restore secret/tls");
