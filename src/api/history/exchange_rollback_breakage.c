@@ -19,6 +19,13 @@ static bool affects_present(const struct view *now, const struct breakage_findin
                (text_is(key.group, ADMISSION_GROUP) || text_is(key.resource, "apiservices")));
 }
 
+/* A new pod does not work now either. If it must replace one, the result is partial. */
+static bool is_about_new_pods(const struct breakage_finding *finding)
+{
+    return strcmp(finding->check, "PodRefused") == 0 ||
+           strcmp(finding->check, "PodUnschedulable") == 0;
+}
+
 /* Whether the target state has the same fault. */
 static bool was_broken(struct exchange *exchange, const struct breakage_finding *finding)
 {
@@ -52,6 +59,7 @@ bool exchange_rollback_is_blocker(struct exchange *exchange, const struct breaka
 
     return rollback->batch == NULL && !finding->is_uncertain && !finding->is_latent &&
            finding->accepted.size == 0 && affects_present(rollback->now, finding) &&
+           !is_about_new_pods(finding) &&
            !(rollback->options.is_exact && was_broken(exchange, finding));
 }
 
