@@ -10,7 +10,6 @@
 #include "base/beacon.h"
 #include "base/check.h"
 #include "base/env_lazy_post.h"
-#include "base/memory_budget.h"
 
 enum { DELIVERIES_MAX = 16 };                      /* Batches on their way to one front. */
 enum { IDLE_DELIVERIES_MAX = DELIVERIES_MAX / 2 }; /* An idle front must not hold up the others. */
@@ -61,7 +60,6 @@ struct core {
     struct audit_drain audit_drain;
     struct subscriber subscribers[CORE_FRONTS_MAX];
     unsigned subscribers_count;
-    struct budget held;
     struct request_metrics *request_metrics;
     struct webhook_client_metrics *webhook_metrics;
     struct fairness_metrics *fairness_metrics;
@@ -344,11 +342,6 @@ void core_count_stranger(struct core *core)
 uint64_t core_strangers(const struct core *core)
 {
     return beacon_see(&core->strangers);
-}
-
-struct budget *core_held(struct core *core)
-{
-    return &core->held;
 }
 
 struct request_metrics *core_request_metrics(struct core *core)
@@ -656,8 +649,6 @@ enum err core_create(
     core->env = env;
     core->ops = ops;
     core->data = data;
-    core->held.held_max =
-        memory_budget_size() < CORE_HELD_MAX ? memory_budget_size() : CORE_HELD_MAX;
     beacon_show(&core->newest, NOBODY_KNOWS);
     err = request_metrics_create(&core->request_metrics);
     if (err == ERR_OK) {

@@ -28,7 +28,6 @@
 #include "api/feed.h"
 #include "api/history/requester.h"
 #include "api/metrics/request_metrics.h"
-#include "base/budget.h"
 #include "base/env.h"
 #include "history/coverage/coverage_start.h"
 #include "history/query/query_question.h"
@@ -38,7 +37,6 @@
 #define CORE_GROUPS_MAX 256
 #define CORE_DETAILS_MAX (48u << 10)
 #define CORE_NAME_MAX 2048 /* Bytes of the name of a user or group. */
-#define CORE_HELD_MAX ((size_t)512 << 20)
 #define CORE_ID_SIZE 16
 
 struct core;
@@ -282,9 +280,6 @@ struct fairness_metrics *core_fairness_metrics(struct core *core);
 
 /* Any thread, once all fronts have subscribed. */
 unsigned core_fronts_count(const struct core *core);
-
-/* Any thread: what the connections of all fronts hold of CORE_HELD_MAX. */
-struct budget *core_held(struct core *core);
 
 /* Any thread: a command id as a UUID of version 7 (RFC 9562, 5.7). */
 void core_make_id(struct env *env, uint8_t out_id[CORE_ID_SIZE]);

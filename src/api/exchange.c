@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/exchange_impl.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/apply/exchange_batch.h"
@@ -301,7 +300,6 @@ static struct bytes text_of_header(const struct exchange *exchange, const char *
 static void dispatch(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
-    const struct budget *held = core_held(exchange->shared->core);
 
     if (!exchange_past_allow(exchange) || !exchange_mirror_allow(exchange)) {
         return;
@@ -312,14 +310,8 @@ static void dispatch(struct exchange *exchange)
         return;
     }
     if ((route->place == ROUTE_OBJECTS || route->place == ROUTE_RECORD) &&
-        exchange->stage == NULL && budget_is_spent(held)) {
-        char text[128];
-
-        snprintf(text, sizeof text,
-            "the server is at its limit of %zu MiB for requests and responses, please try again "
-            "later",
-            held->held_max >> 20);
-        exchange_refuse(exchange, 429, "TooManyRequests", text);
+        exchange->stage == NULL && memory_user_pressure(exchange->memory.user) == MEMORY_SPENT) {
+        exchange_refuse(exchange, 429, "TooManyRequests", EXCHANGE_MEMORY_TEXT);
         return;
     }
     switch (route->place) {
@@ -452,7 +444,11 @@ static void on_token_verified(struct exchange *exchange)
 static void authenticate_and_dispatch(struct exchange *exchange)
 {
     exchange->asks_authorizer = true;
-    exchange_verify_token(exchange, exchange_bearer_token(exchange), NULL, on_token_verified);
+    if (exchange->login != NULL) { /* From exchange_memory_verify(). */
+        on_token_verified(exchange);
+    } else {
+        exchange_verify_token(exchange, exchange_bearer_token(exchange), NULL, on_token_verified);
+    }
 }
 
 static void route_and_dispatch(struct exchange *exchange)

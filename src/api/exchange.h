@@ -13,8 +13,8 @@
  * Owner    the connection, create/destroy; the shared part is the front's.
  * Thread   the front's thread.
  * Limit    EXCHANGE_BODY_MAX bytes of a request's body, EXCHANGE_MEMORY_MAX bytes of working
- *          memory, EXCHANGE_REPLY_MAX bytes of an answer. Requests for objects get 429 while the
- *          connections of all fronts hold CORE_HELD_MAX bytes.
+ *          memory, EXCHANGE_REPLY_MAX bytes of an answer. Requests for objects get 429 while
+ *          their user is at MEMORY_SPENT (base/memory_user.h).
  * Promise  every started exchange is replied to or ended exactly once, unless it is destroyed
  *          first. The sink may be called before exchange_start() returns.
  */
@@ -26,6 +26,7 @@
 #include "api/encryption/seal_keys.h"
 #include "api/feed.h"
 #include "api/http/http_head.h"
+#include "api/memory/exchange_memory.h"
 #include "api/openapi_store.h"
 #include "api/rights.h"
 #include "api/watch/watch_dispatch.h"
@@ -41,7 +42,7 @@
 #define EXCHANGE_MEMORY_MAX (64u << 20) /* Of one request's arena. */
 #define EXCHANGE_REPLY_MAX (1u << 30)
 #define EXCHANGE_QUEUE_MAX (1u << 20)     /* Bytes of a stream that wait for a slow client... */
-#define EXCHANGE_QUEUE_SCARCE (16u << 10) /* ...and where all connections hold CORE_HELD_MAX. */
+#define EXCHANGE_QUEUE_SCARCE (16u << 10) /* ...and where its user has no more memory. */
 #define EXCHANGE_HEADERS_MAX 8192         /* Bytes of further headers, warnings above all. */
 #define EXCHANGE_WAITING_MAX 4096         /* Exchanges of one front that wait for the core. */
 #define EXCHANGE_RELAY_MAX                                                                         \
@@ -80,13 +81,12 @@ struct exchange_shared {
     struct list watches;            /* Of exchanges that stream. */
     struct watch_dispatch dispatch; /* Of the same. */
     uint32_t watch_events;          /* Changes that they sent; wraps around. */
-    struct list relays; /* Of exchanges that wait for a node or pod to be reached, or leave. */
-    unsigned waiting;   /* Exchanges that the core has to answer, and what the witness wrote. */
-    unsigned administrator_checks; /* In progress. */
-    struct audit *audit;           /* NULL without memory: no Secret is served then. */
-    bool is_draining;              /* The server is about to stop. */
-    struct list rollbacks;         /* Of struct rollback_slot. */
-    struct list deadlines;         /* Of the RollbackDeadlines that are being enforced. */
+    struct list relays;    /* Of exchanges that wait for a node or pod to be reached, or leave. */
+    unsigned waiting;      /* Exchanges that the core has to answer, and what the witness wrote. */
+    struct audit *audit;   /* NULL without memory: no Secret is served then. */
+    bool is_draining;      /* The server is about to stop. */
+    struct list rollbacks; /* Of struct rollback_slot. */
+    struct list deadlines; /* Of the RollbackDeadlines that are being enforced. */
     struct openapi_store openapi;
     struct rights rights;
     const struct jwt_key *token_key;     /* Derived, for service accounts; NULL: there are none. */

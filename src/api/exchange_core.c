@@ -10,7 +10,6 @@
 #include "api/health/exchange_activity.h"
 #include "api/history/past_access.h"
 #include "api/identity/exchange_identity.h"
-#include "api/watch/watch_memory.h"
 #include "base/audit_id.h"
 #include "base/auto.h"
 #include "base/text.h"
@@ -25,12 +24,11 @@ enum {
 
 void exchange_release(struct exchange *exchange)
 {
-    budget_hold(core_held(exchange->shared->core), &exchange->held, 0);
+    exchange_memory_charge(exchange, NULL, 0);
     view_release(&exchange->view);
     fairness_leave(&exchange->fairness.ticket);
     exchange_custom_deinit(exchange);
     exchange_decisions_deinit(exchange);
-    exchange->shared->administrator_checks -= exchange->administrator_check != NULL;
     if (exchange->past.back.on_released != NULL) {
         exchange->past.back.on_released(exchange);
     }
@@ -53,7 +51,7 @@ void exchange_note_held(struct exchange *exchange)
                   exchange->flow.chosen.capacity + exchange->flow.scratch.size +
                   exchange->webhooks.cache.size;
 
-    budget_hold(core_held(exchange->shared->core), &exchange->held, size);
+    memory_user_hold(exchange->memory.user, MEMORY_REQUESTS, &exchange->memory.held, size);
 }
 
 struct requester exchange_requester(const struct exchange *exchange)
@@ -62,6 +60,7 @@ struct requester exchange_requester(const struct exchange *exchange)
 
     return (struct requester){.queue = past_access_queue(exchange),
         .is_rollback = exchange->past.back.rollback != NULL,
+        .memory_user = exchange->memory.user,
         .canceled = &origin->errand.canceled};
 }
 
@@ -76,8 +75,10 @@ bool exchange_is_canceled(const struct exchange *exchange)
 
 size_t exchange_room(const struct exchange *exchange)
 {
-    return budget_is_spent(core_held(exchange->shared->core)) ||
-                   (exchange->is_watching && watch_memory_is_spent())
+    const struct memory_user *user = exchange->memory.user;
+
+    return memory_user_pressure(user) != MEMORY_AMPLE ||
+                   (exchange->is_watching && memory_user_event_pressure(user) == MEMORY_SPENT)
                ? EXCHANGE_QUEUE_SCARCE
                : EXCHANGE_QUEUE_MAX;
 }

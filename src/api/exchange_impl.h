@@ -81,7 +81,6 @@ struct exchange {
     bool asks_authorizer;    /* Only a client's own request does, and not within /record/. */
     struct exchange_decision *decisions; /* Of exchange_authorizer.c. */
     struct exchange_login *login;        /* Of exchange_identity.c; NULL: no provider was asked. */
-    struct exchange_administrator_check *administrator_check; /* NULL: none is in progress. */
     struct exchange_reply reply;
     struct url url;
     struct route route;
@@ -104,7 +103,7 @@ struct exchange {
     struct exchange_fairness fairness;
     struct gzip_writer *gzip; /* Of a compressed response that streams; else NULL. */
     struct exchange_errand errand;
-    size_t held; /* Of core_held(). */
+    struct exchange_memory memory;
     exchange_step_fn on_step;
     exchange_step_fn on_unread; /* Answers where a read fails; NULL: with the error. */
     struct exchange_attempt attempt;

@@ -10,7 +10,6 @@
 #include "api/list/exchange_neighbour.h"
 #include "api/watch/exchange_shared_events.h"
 #include "api/watch/exchange_watch_limits.h"
-#include "api/watch/watch_memory.h"
 #include "api/webhook/exchange_webhook_conversion.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
@@ -261,7 +260,7 @@ static enum err add_state(struct exchange *exchange, struct buffer *out)
         if (exchange_converts(exchange) && convert_state(exchange) == ERR_PENDING) {
             return ERR_PENDING;
         }
-        if (watch_memory_is_spent()) {
+        if (memory_user_event_pressure(exchange->memory.user) == MEMORY_SPENT) {
             struct view_list ahead = watch->state;
 
             if (exchange_watch_must_wait(exchange, view_list_next(&ahead))) {
@@ -786,7 +785,7 @@ void exchange_watch_deinit(struct exchange *exchange)
     if (exchange->is_watching) {
         exchange->is_watching = false;
         exchange_watch_catchup_deinit(exchange);
-        watch_memory_hold(&exchange->watch.held, 0);
+        memory_user_hold(exchange->memory.user, MEMORY_EVENTS, &exchange->watch.held, 0);
         exchange_conversion_deinit(exchange);
         if (!list_is_empty(&exchange->watch.link)) {
             watch_dispatch_remove(&exchange->shared->dispatch, &exchange->watch.subscription);

@@ -10,8 +10,7 @@
 
 enum { SALT_SIZE = 16, HTTP_TOO_LARGE = 413 };
 
-/* The arena limit for requests with many objects. It is below CORE_HELD_MAX, to leave memory for
- * other requests. */
+/* The arena limit for requests with many objects. */
 #define MANY_MAX ((size_t)352 << 20)
 
 static void fill_random(void *data, void *base, size_t size)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/memory_budget.h"
 #include "base/ref.h"
 #include "state/mirror.h"
 
@@ -149,16 +150,26 @@ static enum err grow(struct feed_window *window)
     return ERR_OK;
 }
 
-/* A mirror has few watchers, and is meant to be small. Older changes come from the log. */
+/* Older changes come from the log. A mirror has few watchers, and is meant to be small. The windows
+ * of all threads share their batches, so each may count with the same free memory. */
 static bool is_full(const struct feed_window *window)
 {
-    enum { MIRROR_CHANGES_MAX = 1000, MIRROR_SIZE_MAX = 4 << 20 };
+    enum { MIRROR_CHANGES_MAX = 1000, MIRROR_SIZE_MAX = 4 << 20, KEPT_SHARE = 32 };
 
-    if (window->changes > FEED_WINDOW_CHANGES_MAX || window->size > FEED_WINDOW_SIZE_MAX) {
+    if (window->changes > FEED_WINDOW_CHANGES_MAX || window->size > FEED_WINDOW_SIZE_MAX ||
+        (window->size > memory_budget_free() / 2 &&
+            window->size > memory_budget_size() / KEPT_SHARE)) {
         return true;
     }
     return (window->changes > MIRROR_CHANGES_MAX || window->size > MIRROR_SIZE_MAX) &&
            view_is_mirror(window->view);
+}
+
+static void shrink(struct feed_window *window)
+{
+    while (window->next - window->first > 1 && is_full(window)) {
+        drop(window);
+    }
 }
 
 void feed_window_push(struct feed_window *window, struct feed_batch *batch, bool *out_is_reset)
@@ -177,9 +188,7 @@ void feed_window_push(struct feed_window *window, struct feed_batch *batch, bool
     *slot(window, window->next++) = batch;
     window->changes += batch->changes.count;
     window->size += batch->size;
-    while (window->next - window->first > 1 && is_full(window)) {
-        drop(window);
-    }
+    shrink(window);
 }
 
 void feed_window_forget(struct feed_window *window)
@@ -214,6 +223,7 @@ uint64_t feed_window_recent(const struct feed_window *window)
 
 void feed_window_age(struct feed_window *window, uint64_t now_ms)
 {
+    shrink(window);
     note_recent(window, now_ms);
     if (now_ms < window->pages_ms) {
         return;

@@ -7,8 +7,8 @@
  *
  * Owner    a batch is shared: counted references. A window is its front's.
  * Thread   a batch: any. A window: its front's thread.
- * Limit    FEED_WINDOW_CHANGES_MAX changes and about FEED_WINDOW_SIZE_MAX bytes in a window; the
- *          oldest batches go.
+ * Limit    FEED_WINDOW_CHANGES_MAX changes and about FEED_WINDOW_SIZE_MAX bytes in a window, but
+ *          only half of the memory budget's free part. The oldest batches go.
  * Promise  revisions ascend through the batches of a window, without gaps.
  */
 #ifndef API_FEED_H
@@ -81,7 +81,8 @@ void feed_window_forget(struct feed_window *window);
 void feed_window_keep(struct feed_window *window, struct view *view);
 
 /* To be called now and then: ends lists in pages of a state that was the newest FEED_PAGES_MS ago
- * last, at most twice that, and lets go what was kept for them. */
+ * last, at most twice that, and lets go what was kept for them. Shrinks the window if others have
+ * taken memory. */
 void feed_window_age(struct feed_window *window, uint64_t now_ms);
 
 /* The oldest revision that was this window's newest during the last five minutes. It may be up to

@@ -14,12 +14,7 @@
 #include "security/rotation/retired_peer.h"
 #include "writer/failure.h"
 
-enum { TICK_MS = 1000, FRONT_SMALL_MAX = 64 << 10 };
-
-bool front_is_full(const struct front *front, size_t size)
-{
-    return size > FRONT_SMALL_MAX && budget_is_spent(core_held(front->core));
-}
+enum { TICK_MS = 1000 };
 
 void front_drop_reply(struct exchange *exchange)
 {
@@ -170,6 +165,7 @@ static void on_tick(void *data)
     close_excess(front);
     exchange_shared_tick(&front->shared);
     exchange_deadline_tick(&front->shared);
+    front_admission_trim(front);
     list_init(&seen);
     for (link = list_pop_front(&front->connections); link != NULL;
          link = list_pop_front(&front->connections)) {

@@ -1,21 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps the connections and open requests of all API threads within a quarter of the memory limit
- * (docs/internals/decisions/0210-small-connections.md). Their buffers count in core_held() instead.
+ * Counts connections and open requests against their user's part of the memory budget, and refuses
+ * those that would stay (docs/internals/decisions/0211-history-memory-budget.md).
  *
- * A connection waits until one of its requests is admitted, because only the handshake tells who
- * the client is. If there is no room, a new connection displaces the one that has waited longest.
+ * A connection waits until one of its requests is admitted, because only a request tells who the
+ * client is. If there is no room, a new connection displaces the one that has waited longest.
  */
-#include <stdio.h>
+#include <xxhash.h>
 
 #include "api/front_connection_impl.h"
 #include "api/http/url.h"
-#include "api/identity/exchange_administrator.h"
-#include "base/budget.h"
-#include "base/memory_budget.h"
+#include "base/hoard.h"
 #include "base/text.h"
 #include "base/text_match.h"
 #include "base/trace.h"
+
+#define UNKNOWN_USER "(not authenticated)"
 
 /* The costs are measured with OpenSSL 3.0 and a client certificate, and include the socket. */
 enum {
@@ -23,54 +23,51 @@ enum {
     HTTP2_COST = 16 << 10,
     REQUEST_COST = 8 << 10, /* And twice its head. */
     WAITING_COST = 64 << 10,
-    BUDGET_MIN = 16 << 20,
     WAITING_MIN = 64, /* Connections that may always wait on each thread. */
-    WARNING_MS = 60000,
-    TEXT_MAX = 256
+    NODE_CONNECTIONS = FRONT_CONNECTIONS_MAX / 16, /* The last ones are kept for nodes. */
+    TRIM_SHARE = 16,
+    WARNING_MS = 60000
 };
 
-/* The sixteenths of the limits up to which a client is admitted. */
-enum share { OTHERS = 12, ADMIN_WATCHES = 13, NODES = 15, ADMINS = 16 };
-
-static struct budget memory; /* Of admitted connections, and of all requests. */
 static struct beacon admitted, waiting;
 
-static size_t memory_max(void)
-{
-    const size_t size = memory_budget_size() / 4 * MEMORY_BUDGET_SHARE;
-
-    return size > BUDGET_MIN ? size : BUDGET_MIN;
-}
-
-static bool has_room(enum share share, uint64_t waiting_count)
-{
-    return memory.held + waiting_count * WAITING_COST < memory_max() / ADMINS * share &&
-           beacon_see(&admitted) + waiting_count < (uint64_t)FRONT_CONNECTIONS_MAX / ADMINS * share;
-}
-
-static void warn(struct front *front)
+static void warn(struct front *front, const char *action)
 {
     const uint64_t now_ms = env_now_ms(front->env);
+    struct memory_report report;
 
     if (now_ms >= front->next_warning_ms) {
         front->next_warning_ms = now_ms + WARNING_MS;
+        memory_user_report(&report);
         trace(TRACE_WARNING, "api",
-            "refusing clients: %llu connections and their watches take %zu of %zu MiB, and %llu "
-            "more wait; give the server more memory, or find the client that opens them",
-            (unsigned long long)beacon_see(&admitted), memory.held >> 20, memory_max() >> 20,
-            (unsigned long long)beacon_see(&waiting));
+            "%s: %llu connections are open, %llu of the memory budget's %llu MiB are in use, and "
+            "%s holds most; see reckon doctor",
+            action, (unsigned long long)beacon_see(&admitted),
+            (unsigned long long)report.used >> 20, (unsigned long long)report.budget >> 20,
+            report.user);
     }
 }
 
 /* -- Connections ------------------------------------------------------------------------------- */
 
-struct front_connection *front_admission_excess(struct front *front)
+/* Count the connection for `user`, whose reference it takes, or for nobody. */
+static void charge(struct front_connection *connection, struct memory_user *user, size_t cost)
 {
-    if (front->waiting_count <= WAITING_MIN || has_room(ADMINS, beacon_see(&waiting))) {
-        return NULL;
-    }
-    warn(front);
-    return LIST_ITEM(front->waiting.next, struct front_connection, waiting_link);
+    const size_t held = user != NULL ? connection->held : 0;
+
+    memory_user_hold(connection->user, MEMORY_CONNECTIONS, &connection->cost, 0);
+    memory_user_hold(connection->user, MEMORY_REQUESTS, &connection->held, 0);
+    (void)memory_user_count_connections(connection->user, -connection->is_admitted);
+    memory_user_release(&connection->user);
+    connection->user = user;
+    memory_user_hold(user, MEMORY_CONNECTIONS, &connection->cost, cost);
+    memory_user_hold(user, MEMORY_REQUESTS, &connection->held, held);
+    (void)memory_user_count_connections(user, connection->is_admitted);
+}
+
+static struct memory_user *find_unknown_user(void)
+{
+    return memory_user_find(bytes_of_string(UNKNOWN_USER), bytes_of(NULL, 0));
 }
 
 void front_admission_enter(struct front_connection *connection)
@@ -78,6 +75,7 @@ void front_admission_enter(struct front_connection *connection)
     list_push_back(&connection->front->waiting, &connection->waiting_link);
     connection->front->waiting_count++;
     beacon_add(&waiting, 1);
+    charge(connection, find_unknown_user(), WAITING_COST);
 }
 
 static void stop_waiting(struct front_connection *connection)
@@ -89,146 +87,146 @@ static void stop_waiting(struct front_connection *connection)
 
 static void admit(struct front_connection *connection)
 {
-    if (connection->cost != 0) {
+    if (connection->is_admitted) {
         return;
     }
     stop_waiting(connection);
+    connection->is_admitted = true;
     beacon_add(&admitted, 1);
-    budget_hold(&memory, &connection->cost,
+    (void)memory_user_count_connections(connection->user, 1);
+    memory_user_hold(connection->user, MEMORY_CONNECTIONS, &connection->cost,
         CONNECTION_COST + (connection->streams != NULL ? HTTP2_COST : 0));
 }
 
 void front_admission_leave(struct front_connection *connection)
 {
-    if (connection->cost == 0) {
+    if (connection->is_admitted) {
+        beacon_add(&admitted, (uint64_t)-1);
+    } else {
         stop_waiting(connection);
-        return;
     }
-    beacon_add(&admitted, (uint64_t)-1);
-    budget_hold(&memory, &connection->cost, 0);
+    charge(connection, NULL, 0);
+}
+
+struct front_connection *front_admission_excess(struct front *front)
+{
+    const uint64_t count = beacon_see(&waiting);
+
+    if (front->waiting_count <= WAITING_MIN ||
+        (memory_budget_pressure(count * WAITING_COST) == MEMORY_AMPLE &&
+            beacon_see(&admitted) + count < FRONT_CONNECTIONS_MAX)) {
+        return NULL;
+    }
+    warn(front, "closing new connections");
+    return LIST_ITEM(front->waiting.next, struct front_connection, waiting_link);
+}
+
+bool front_admission_must_close(struct front_connection *connection)
+{
+    if (!connection->is_admitted || !memory_user_must_disconnect(connection->user)) {
+        return false;
+    }
+    warn(connection->front, "closing a user's connections");
+    return true;
+}
+
+/* Each thread has its own heap, so what one has freed serves the others only through the kernel. */
+void front_admission_trim(struct front *front)
+{
+    const size_t used = memory_budget_used(), before = front->trimmed_used;
+
+    if ((used > before ? used - before : before - used) > memory_budget_size() / TRIM_SHARE) {
+        front->trimmed_used = used;
+        hoard_release();
+    }
 }
 
 /* -- Requests ---------------------------------------------------------------------------------- */
 
-static bool is_in_group(const struct core_actor *actor, const char *group)
+/* A client keeps its user for as long as it sends the same token. A proxy names one each time. */
+bool front_admission_identify(struct front_connection *connection, struct exchange *exchange)
 {
-    return text_is_among(bytes_of_string(group), actor->groups, actor->groups_count);
+    const struct bytes header = http_head_value(exchange_head(exchange), "authorization");
+    const uint64_t hash = header.size > 0 ? XXH3_64bits(header.base, header.size) | 1U : 1;
+    struct memory_user *user;
+
+    if (hash == connection->token_hash && exchange_actor(exchange)->proxy == CORE_PROXY_NONE) {
+        return true;
+    }
+    user = exchange_memory_find_user(exchange);
+    connection->token_hash = user != NULL ? hash : 0;
+    charge(connection, user != NULL ? user : find_unknown_user(), connection->cost);
+    return connection->token_hash != 0;
 }
 
 /* A watch, or a log that is followed. */
-static bool is_endless(const struct url *url)
+static bool is_endless(struct exchange *exchange)
 {
-    const unsigned at = text_is(url->segments[0], "api") ? 2 : 3;
+    struct url url = {0};
     bool watches = false, follows = false;
+    unsigned at;
 
-    (void)text_read_bool(url_parameter(url, "watch"), &watches);
-    (void)text_read_bool(url_parameter(url, "follow"), &follows);
+    if (url_decode(exchange_head(exchange)->target, exchange_arena(exchange), &url) != ERR_OK) {
+        return false;
+    }
+    at = text_is(url.segments[0], "api") ? 2 : 3;
+    (void)text_read_bool(url_parameter(&url, "watch"), &watches);
+    (void)text_read_bool(url_parameter(&url, "follow"), &follows);
     return watches || follows ||
-           (url->segments_count > at + 1 && text_is(url->segments[at], "watch"));
+           (url.segments_count > at + 1 && text_is(url.segments[at], "watch"));
 }
 
-/* A load balancer that is refused would also stop sending the nodes to this server. */
-static bool is_health_check(const struct url *url)
+/* As with memory, nobody gets more connections than remain for all others. */
+static bool has_room(struct front_connection *connection, const struct core_actor *actor)
 {
-    const struct bytes name = url->segments[0];
+    struct memory_user *user = connection->user;
 
-    return text_is(name, "readyz") || text_is(name, "livez") || text_is(name, "healthz");
+    if (memory_user_pressure(user) == MEMORY_AMPLE &&
+        (connection->is_admitted || memory_user_count_connections(user, 0) + beacon_see(&admitted) <
+                                        FRONT_CONNECTIONS_MAX - NODE_CONNECTIONS)) {
+        return true;
+    }
+    return text_is_among(bytes_of_string("system:nodes"), actor->groups, actor->groups_count) &&
+           memory_budget_has_reserve(memory_user_size(user)) &&
+           beacon_see(&admitted) < FRONT_CONNECTIONS_MAX;
 }
 
-/* A request that has arrived while there is no room for other clients. */
-struct late_request {
-    struct exchange_administrator_check check;
-    struct front_connection *connection;
-    size_t *cost;
-    bool is_endless;
-    bool is_exempt; /* It is served even if there is no room. */
-};
-
-static void start(struct exchange *exchange, size_t *cost)
+static void charge_request(struct front_connection *connection, struct exchange *exchange)
 {
-    budget_hold(&memory, cost, REQUEST_COST + 2 * exchange_arena(exchange)->size);
+    exchange_memory_charge(
+        exchange, connection->user, REQUEST_COST + 2 * exchange_arena(exchange)->size);
+}
+
+/* A request that ends is served even without room, because it may renew a lease, check the health
+ * or repair the fault. Its connection is not kept for it. */
+static void decide(struct front_connection *connection, struct exchange *exchange)
+{
+    if (has_room(connection, exchange_actor(exchange))) {
+        admit(connection);
+    } else {
+        connection->keeps_alive = connection->keeps_alive && connection->is_admitted;
+        if (is_endless(exchange)) {
+            warn(connection->front, "refusing watches");
+            exchange_refuse(exchange, 429, "TooManyRequests", EXCHANGE_MEMORY_TEXT);
+            return;
+        }
+    }
+    charge_request(connection, exchange);
     exchange_start(exchange);
 }
 
-static void refuse(struct front_connection *connection, struct exchange *exchange)
+static void on_verified(void *data, struct exchange *exchange)
 {
-    char text[TEXT_MAX];
-
-    connection->keeps_alive = connection->keeps_alive && connection->cost != 0;
-    warn(connection->front);
-    (void)snprintf(text, sizeof text,
-        "the server has too many connections and watches (limits: %zu MiB, which is a quarter "
-        "of its memory, and %d connections), please try again later",
-        memory_max() >> 20, FRONT_CONNECTIONS_MAX);
-    exchange_refuse(exchange, 429, "TooManyRequests", text);
+    (void)front_admission_identify(data, exchange);
+    decide(data, exchange);
 }
 
-static void decide(struct exchange *exchange, const struct late_request *request, enum share share)
+void front_admission_start(struct front_connection *connection, struct exchange *exchange)
 {
-    if (has_room(share, 0)) {
-        admit(request->connection);
-    } else if (!request->is_exempt) {
-        refuse(request->connection, exchange);
-        return;
-    }
-    start(exchange, request->cost);
-}
-
-/* Many operators have the role cluster-admin, so it must not reach the nodes' share. */
-static void on_administrator_checked(
-    struct exchange *exchange, struct exchange_administrator_check *check)
-{
-    struct late_request *request = LIST_ITEM(check, struct late_request, check);
-
-    request->is_exempt = check->is_administrator && !request->is_endless;
-    decide(exchange, request, check->is_administrator ? ADMIN_WATCHES : OTHERS);
-}
-
-static void start_when_full(struct exchange *exchange, struct late_request *request)
-{
-    const struct core_actor *actor = exchange_actor(exchange);
-    struct url url = {0};
-    const bool is_valid =
-        url_decode(exchange_head(exchange)->target, exchange_arena(exchange), &url) == ERR_OK;
-
-    request->is_endless = is_valid && is_endless(&url);
-    /* A request on an admitted connection may renew a lease. */
-    request->is_exempt = !request->is_endless &&
-                         (request->connection->cost != 0 || (is_valid && is_health_check(&url)));
-    if (is_in_group(actor, PKI_ORGANIZATION_MASTERS)) {
-        request->is_exempt = !request->is_endless;
-        decide(exchange, request, request->is_endless ? ADMIN_WATCHES : ADMINS);
-    } else if (is_in_group(actor, "system:nodes")) {
-        decide(exchange, request, NODES);
-    } else if (request->is_exempt) {
-        start(exchange, request->cost);
+    if (front_admission_identify(connection, exchange)) {
+        decide(connection, exchange);
     } else {
-        exchange_check_administrator(exchange, &request->check);
+        charge_request(connection, exchange);
+        exchange_memory_verify(exchange, on_verified, connection);
     }
-}
-
-void front_admission_start(
-    struct front_connection *connection, struct exchange *exchange, size_t *cost)
-{
-    struct late_request *request;
-
-    if (has_room(OTHERS, 0)) {
-        admit(connection);
-        start(exchange, cost);
-        return;
-    }
-    request = arena_alloc(exchange_arena(exchange), sizeof *request);
-    if (request == NULL) {
-        refuse(connection, exchange);
-        return;
-    }
-    *request = (struct late_request){
-        .check.on_checked = on_administrator_checked, .connection = connection, .cost = cost};
-    start_when_full(exchange, request);
-}
-
-void front_admission_end(struct exchange **exchange, size_t *cost)
-{
-    budget_hold(&memory, cost, 0);
-    exchange_destroy(exchange);
 }

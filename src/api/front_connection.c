@@ -33,6 +33,7 @@ static const unsigned moves[PHASE_COUNT] = {
 enum {
     INPUT_MAX = 512 << 10,   /* Plaintext that waits to be looked at. */
     INPUT_PAUSE = 128 << 10, /* From here on nothing more is read. */
+    SMALL_BODY_MAX = 64 << 10,
     LINGER_MS = 2000
 };
 
@@ -63,12 +64,17 @@ static void note_held(struct front_connection *connection)
     } else if (connection->exchange != NULL) {
         size += exchange_body(connection->exchange)->capacity;
     }
-    budget_hold(core_held(connection->front->core), &connection->held, size);
+    memory_user_hold(connection->user, MEMORY_REQUESTS, &connection->held, size);
+}
+
+bool front_is_full(const struct front_connection *connection, size_t size)
+{
+    return size > SMALL_BODY_MAX && memory_user_pressure(connection->user) == MEMORY_SPENT;
 }
 
 static void release(struct front_connection *connection)
 {
-    budget_hold(core_held(connection->front->core), &connection->held, 0);
+    memory_user_hold(connection->user, MEMORY_REQUESTS, &connection->held, 0);
     beacon_add(&connection->front->connections_count, (uint64_t)-1);
     front_line_deinit(&connection->line);
     buffer_deinit(&connection->input);
@@ -91,7 +97,7 @@ static void close_now(struct front_connection *connection)
     set_phase(connection, CLOSED);
     list_remove(&connection->link);
     front_admission_leave(connection);
-    front_admission_end(&connection->exchange, &connection->exchange_cost);
+    exchange_destroy(&connection->exchange);
     front_streams_destroy(&connection->streams);
     front_line_close(&connection->line);
     try_to_release(connection);
@@ -115,7 +121,7 @@ static bool pull_streams(struct front_connection *connection)
     const struct front_line *line = &connection->line;
 
     return connection->phase == STREAMS &&
-           !front_is_full(connection->front, front_line_queued(line) + line->output.size) &&
+           !front_is_full(connection, front_line_queued(line) + line->output.size) &&
            front_streams_pull(connection->streams, &connection->line) > 0;
 }
 
@@ -186,7 +192,7 @@ static void write_head(struct front_connection *connection, bool is_stream)
 
 static void begin_reply(struct front_connection *connection)
 {
-    front_admission_end(&connection->exchange, &connection->exchange_cost);
+    exchange_destroy(&connection->exchange);
     connection->is_uploading = false;
     free(buffer_take(&connection->upload, &(size_t){0}));
     set_phase(connection, REPLYING);
@@ -379,6 +385,9 @@ static bool read_head(struct front_connection *connection)
     }
     http_body_begin(&connection->request_body, head);
     set_phase(connection, BODY);
+    if (head->has_body) {
+        (void)front_admission_identify(connection, connection->exchange);
+    }
     if (head->has_body && head->expects_continue) {
         if (buffer_append(&connection->line.plain, "HTTP/1.1 100 Continue\r\n\r\n", 25) != ERR_OK) {
             connection->line.is_failed = true;
@@ -406,15 +415,15 @@ static bool read_body(struct front_connection *connection)
     }
     if (!connection->is_uploading && !http_body_is_whole(&connection->request_body)) {
         note_held(connection);
-        if (front_is_full(connection->front, exchange_body(connection->exchange)->size)) {
-            refuse(connection, 429, "TooManyRequests", FRONT_FULL_TEXT);
+        if (front_is_full(connection, exchange_body(connection->exchange)->size)) {
+            refuse(connection, 429, "TooManyRequests", EXCHANGE_MEMORY_TEXT);
             return true;
         }
         return false;
     }
     set_phase(connection, WORKING);
     connection->deadline_ms = 0;
-    front_admission_start(connection, connection->exchange, &connection->exchange_cost);
+    front_admission_start(connection, connection->exchange);
     return true;
 }
 
@@ -733,7 +742,8 @@ void front_connection_tick(struct front_connection *connection, uint64_t now_ms)
     if (is_late && !connection->line.is_failed && is_cut_short(connection) &&
         (connection->exchange != NULL || begin_exchange(connection))) {
         refuse(connection, 408, "Timeout", FRONT_LATE_TEXT);
-    } else if (is_late || is_stalled || connection->line.is_failed) {
+    } else if (is_late || is_stalled || connection->line.is_failed ||
+               front_admission_must_close(connection)) {
         close_now(connection);
     }
 }

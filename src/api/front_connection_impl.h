@@ -36,9 +36,12 @@ enum phase {
 };
 
 struct front_connection {
-    struct list link;           /* In front.connections. */
-    struct list waiting_link;   /* In front.waiting, while `cost` is 0. */
-    size_t cost, exchange_cost; /* See front_admission.c. */
+    struct list link;         /* In front.connections. */
+    struct list waiting_link; /* In front.waiting, until it is admitted. */
+    struct memory_user *user; /* Of its last request. These four are front_admission.c's. */
+    uint64_t token_hash;      /* Of that request; 0: its user is not known. */
+    size_t cost;
+    bool is_admitted;
     struct front *front;
     struct front_line line;
     struct buffer input;  /* Plaintext. */
@@ -58,7 +61,7 @@ struct front_connection {
     bool is_paused;
     bool is_resting; /* Others have their turn, then `rest` sends more. */
     struct env_job rest;
-    size_t held;         /* Of core_held(). */
+    size_t held;         /* Its buffers, of `user`. */
     const char *refusal; /* Why the client's certificate is not accepted, or NULL. */
     uint64_t accepted_ms;
     struct buffer preface; /* The first bytes, which may be a PROXY header, */

@@ -40,6 +40,7 @@ struct front {
     struct list waiting;             /* The connections that are not admitted, oldest first. */
     size_t waiting_count;
     uint64_t next_warning_ms;
+    size_t trimmed_used; /* Of the memory budget, at the last front_admission_trim(). */
     struct front_drain drain;
     struct bytes balancers; /* The addresses that may send a PROXY header. */
     uint64_t next_proxy_warning_ms;
@@ -52,11 +53,6 @@ struct front {
     struct env_job stopped;
 };
 
-/* What is said, with 429, to who sends more than there is memory for. */
-#define FRONT_FULL_TEXT                                                                            \
-    "too many bytes of requests and responses are buffered across all connections (limit: 512 "    \
-    "MiB)"
-
 /* What is said, with 431, about a head that is too large. */
 #define FRONT_HEAD_TEXT "the request headers are too large (limits: 64 KiB, 100 headers)"
 
@@ -66,10 +62,6 @@ struct front {
 /* Replace the finished response with an error that names that limit: 429 for a GET, which the
  * client may repeat, and 500 for other methods, which have taken effect. */
 void front_drop_reply(struct exchange *exchange);
-
-/* Whether all connections hold so much that a body, of which `size` bytes are here, must not go on.
- * Small ones may. */
-bool front_is_full(const struct front *front, size_t size);
 
 static inline void front_drain_finish(struct front *front)
 {
@@ -96,6 +88,10 @@ void front_connection_end(struct front_connection *connection);
 struct exchange *front_connection_exchange(
     struct front_connection *connection, const struct exchange_sink *of, void *data);
 
+/* Whether its user holds so much that a body, of which `size` bytes are here, must not go on. Small
+ * ones may. */
+bool front_is_full(const struct front_connection *connection, size_t size);
+
 /* Send what its streams have to send. */
 void front_connection_pump(struct front_connection *connection);
 
@@ -118,11 +114,16 @@ void front_admission_leave(struct front_connection *connection);
 /* The connection that has waited longest, if it must be closed to make room; else NULL. */
 struct front_connection *front_admission_excess(struct front *front);
 
-/* Start the exchange and count it in `*cost`, or refuse it with 429. */
-void front_admission_start(
-    struct front_connection *connection, struct exchange *exchange, size_t *cost);
+/* Whether the connection must be closed, because its user holds memory that others need. */
+bool front_admission_must_close(struct front_connection *connection);
 
-/* exchange_destroy(), which also gives back `*cost`. */
-void front_admission_end(struct exchange **exchange, size_t *cost);
+/* Return freed memory to the kernel if much of the budget has changed hands. */
+void front_admission_trim(struct front *front);
+
+/* The request's head is here: count the connection for its user. False if that is not known yet. */
+bool front_admission_identify(struct front_connection *connection, struct exchange *exchange);
+
+/* Start the exchange and count it, or refuse it with 429. */
+void front_admission_start(struct front_connection *connection, struct exchange *exchange);
 
 #endif

@@ -21,8 +21,7 @@ enum {
     SMALL_REPLY_MAX = 64 << 10, /* Such a response is buffered even beyond FRONT_REPLIES_MAX. */
     ARRIVING_COST = 16 << 10,   /* Of a stream before its request is admitted, */
     STREAM_COST = 2 << 10,      /* and from then on. */
-    OPEN_SIZE_MIN = 32 << 10,   /* Each connection may have this much, */
-    OPEN_SHARE = 8,             /* and all together this part of core_held(). */
+    OPEN_SIZE_MIN = 32 << 10,   /* Each connection may have this much. */
     TAKEN_MAX = 64 << 10        /* Bytes kept in front of those that are not sent yet. */
 };
 
@@ -60,7 +59,6 @@ struct stream {
     size_t request_size;  /* Bytes of the request's body, counted in bodies_size. */
     struct buffer upload; /* Of a body that is fed, what the exchange did not take yet. */
     size_t head_size, open_size;
-    size_t cost;          /* See front_admission.c. */
     uint64_t deadline_ms; /* For the request; 0: it is here. */
     uint64_t taken_ms;    /* When the client took something, or had nothing to take. */
     int32_t id;
@@ -82,12 +80,10 @@ static uint64_t now_of(const struct front_streams *streams)
     return env_now_ms(streams->front->env);
 }
 
-static struct budget open_streams; /* Of all connections. */
-
 static void set_open_size(struct stream *stream, size_t size)
 {
     stream->streams->open_size += size - stream->open_size;
-    budget_hold(&open_streams, &stream->open_size, size);
+    stream->open_size = size;
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */
@@ -193,7 +189,7 @@ static void forget_request(struct stream *stream)
     stream->deadline_ms = 0;
     list_remove(&stream->taken_link);
     list_init(&stream->taken_link);
-    front_admission_end(&stream->exchange, &stream->cost);
+    exchange_destroy(&stream->exchange);
 }
 
 static void on_replied(void *data)
@@ -364,8 +360,7 @@ static int on_headers_begun(nghttp2_session *session, const nghttp2_frame *frame
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
         return 0;
     }
-    if (streams->open_size >= OPEN_SIZE_MIN &&
-        open_streams.held >= core_held(streams->front->core)->held_max / OPEN_SHARE) {
+    if (streams->open_size >= OPEN_SIZE_MIN && front_is_full(streams->connection, SIZE_MAX)) {
         (void)nghttp2_submit_rst_stream(
             session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_REFUSED_STREAM);
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
@@ -429,7 +424,7 @@ static void start(struct stream *stream)
     set_open_size(stream, STREAM_COST);
     stream->has_request = true;
     stream->deadline_ms = 0;
-    front_admission_start(stream->streams->connection, stream->exchange, &stream->cost);
+    front_admission_start(stream->streams->connection, stream->exchange);
 }
 
 /* The head is here; more may follow unless `is_whole`. */
@@ -444,6 +439,9 @@ static void take_head(struct stream *stream, bool is_whole)
     head->has_body = !is_whole;
     stream->is_uploading = exchange_streams_body(stream->exchange);
     stream->is_head = text_is(head->method, "HEAD");
+    if (head->has_body) {
+        (void)front_admission_identify(stream->streams->connection, stream->exchange);
+    }
     if (stream->is_too_large) {
         refuse(stream, 431, "RequestEntityTooLarge", FRONT_HEAD_TEXT);
     } else if (!http_target_is_valid(head->target)) {
@@ -484,8 +482,8 @@ static int on_piece(nghttp2_session *session, uint8_t flags, int32_t id, const u
             "too many bytes of request bodies are in flight on this connection (limit: 16 MiB)");
         return 0;
     }
-    if (front_is_full(streams->front, streams->bodies_size)) {
-        refuse(stream, 429, "TooManyRequests", FRONT_FULL_TEXT);
+    if (front_is_full(streams->connection, streams->bodies_size)) {
+        refuse(stream, 429, "TooManyRequests", EXCHANGE_MEMORY_TEXT);
         return 0;
     }
     if (buffer_append(exchange_body(stream->exchange), base, size) != ERR_OK) {
@@ -628,7 +626,7 @@ size_t front_streams_pull(struct front_streams *streams, struct front_line *line
 
 size_t front_streams_held(const struct front_streams *streams)
 {
-    return streams->bodies_size + streams->replies_size;
+    return streams->bodies_size + streams->replies_size + streams->open_size;
 }
 
 /* The memory is freed now, because the reset cannot be sent while the client reads nothing. */

@@ -14,7 +14,7 @@ enum {
     BLOCK_MAX = 32 << 20, /* Larger blocks are mapped and given back each: glibc's own bound. */
     STEP = 1 << 20,       /* The heap grows by this at least. */
     HUGE_PAGE = 2 << 20,
-    BUDGET_SHARE = 16,
+    BUDGET_SHARE = 24,
 };
 
 /* Ask for huge pages in a part of the heap; a sanitizer's has no end that we know of. */

@@ -59,6 +59,7 @@ static enum err encode_status(const struct status_call *status, struct buffer *o
     record.is_full = record.replica.is_disk_full;
     record.has_reserve = store_lowest_priority(options->store) != WRITE_PRIORITIES;
     record.admission = replica_admission(options->replica);
+    memory_user_report(&record.memory);
     if (options->hooks.on_backup_asked != NULL) {
         record.backup = options->hooks.on_backup_asked(options->data);
     }

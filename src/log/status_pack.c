@@ -6,11 +6,12 @@
 #include "base/pack.h"
 
 enum {
-    FIELDS = 50,
+    FIELDS = 51,
     FIELDS_WITH_CLOCKS = 49,
     FIELDS_MIN = 47, /* What the previous release sends. */
     FIELDS_MAX = 256,
     REPAIR_FIELDS = 5,
+    MEMORY_FIELDS = 4 + MEMORY_USES,
     AUDIT_FIELDS = 5,
     MEMBER_FIELDS = 5,
     BACKUP_FIELDS = 4
@@ -94,6 +95,18 @@ static void write_clocks(struct pack_writer *writer, const struct replica_status
     }
 }
 
+static void write_memory(struct pack_writer *writer, const struct memory_report *memory)
+{
+    pack_write_array(writer, MEMORY_FIELDS);
+    pack_write_uint(writer, memory->budget);
+    pack_write_uint(writer, memory->used);
+    pack_write_bin(writer, bytes_of_string(memory->user));
+    pack_write_bool(writer, memory->is_limited);
+    for (unsigned use = 0; use < MEMORY_USES; use++) {
+        pack_write_uint(writer, memory->held[use]);
+    }
+}
+
 enum err status_pack_encode(const struct status_record *record, struct buffer *out)
 {
     const struct replica_status *status = &record->replica;
@@ -154,6 +167,7 @@ enum err status_pack_encode(const struct status_record *record, struct buffer *o
     pack_write_bool(&writer, record->history.has_unreadable_states);
     write_clocks(&writer, status);
     pack_write_uint(&writer, record->admission);
+    write_memory(&writer, &record->memory);
     return pack_writer_result(&writer);
 }
 
@@ -260,6 +274,26 @@ static void read_controllers(struct pack_reader *reader, struct status_controlle
     }
 }
 
+static void read_memory(struct pack_reader *reader, struct memory_report *memory)
+{
+    const uint32_t count = pack_read_array(reader, FIELDS_MAX);
+    struct bytes user;
+
+    memory->budget = read_number(reader);
+    memory->used = read_number(reader);
+    user = pack_read_bin(reader, sizeof memory->user - 1);
+    if (user.size > 0) {
+        memcpy(memory->user, user.base, user.size);
+    }
+    memory->is_limited = pack_read_bool(reader);
+    for (unsigned use = 0; use < MEMORY_USES; use++) {
+        memory->held[use] = read_number(reader);
+    }
+    for (uint32_t i = MEMORY_FIELDS; i < count; i++) {
+        pack_read_skip(reader);
+    }
+}
+
 static void read_history(struct pack_reader *reader, struct status_history *history)
 {
     history->oldest_revision = read_number(reader);
@@ -343,6 +377,7 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
     }
     if (count >= FIELDS) {
         record.admission = (enum replica_admission)pack_read_uint(&reader, REPLICA_ADMITS_NOTHING);
+        read_memory(&reader, &record.memory);
     }
     for (uint32_t i = FIELDS; i < count; i++) {
         pack_read_skip(&reader);

@@ -9,6 +9,7 @@
 #ifndef LOG_STATUS_PACK_H
 #define LOG_STATUS_PACK_H
 
+#include "base/memory_user.h"
 #include "log/replica.h"
 #include "log/reserve/replica_reserve.h"
 
@@ -91,6 +92,7 @@ struct status_record {
     struct status_audit audit;
     struct status_controllers controllers;
     struct status_history history;
+    struct memory_report memory; /* Since version 0.12.0; else zeroed. */
 };
 
 /* Append one MessagePack array. ERR_TOO_BIG, ERR_NO_MEMORY. */

@@ -135,6 +135,18 @@ if(RECKON_CHECK)
             ${PROJECT_SOURCE_DIR}/build/release/reckon --seconds 3600)
         set_tests_properties(e2e/churn PROPERTIES LABELS e2e ${waits} SKIP_RETURN_CODE 77)
         set_tests_properties(e2e/churn PROPERTIES TIMEOUT 4500)
+        add_test(NAME e2e/soak COMMAND ${Python3_EXECUTABLE}
+            ${CMAKE_CURRENT_SOURCE_DIR}/limits/soak_test.py
+            ${PROJECT_SOURCE_DIR}/build/release/reckon --minutes 120 --speed 4)
+        set_tests_properties(e2e/soak PROPERTIES LABELS e2e ${waits} SKIP_RETURN_CODE 77)
+        set_tests_properties(e2e/soak PROPERTIES TIMEOUT 2400)
+    endif()
+    add_test(NAME e2e/memory_budget COMMAND ${Python3_EXECUTABLE}
+        ${CMAKE_CURRENT_SOURCE_DIR}/limits/memory_budget_test.py
+        ${PROJECT_SOURCE_DIR}/build/release/reckon ${length})
+    set_tests_properties(e2e/memory_budget PROPERTIES LABELS e2e ${cluster_load} SKIP_RETURN_CODE 77)
+    if(RECKON_LONG)
+        set_tests_properties(e2e/memory_budget PROPERTIES TIMEOUT 3600)
     endif()
     foreach(name agent controller history outbound server)
         add_test(NAME e2e/${name}_limits COMMAND ${Python3_EXECUTABLE}

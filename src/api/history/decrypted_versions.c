@@ -11,7 +11,7 @@
 enum {
     BODY_MIN = 4096, /* A smaller object is decrypted in a few microseconds. */
     HELD_MAX = 256 << 20,
-    BUDGET_SHARE = 4
+    BUDGET_SHARE = 6
 };
 
 struct version {

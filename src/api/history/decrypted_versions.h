@@ -5,7 +5,7 @@
  *
  * Owner    the caller's storage; a zeroed struct is empty. It holds references to the objects.
  * Thread   one at a time.
- * Limit    256 MiB and a quarter of the memory budget.
+ * Limit    256 MiB and a sixth of the memory budget.
  */
 #ifndef API_HISTORY_DECRYPTED_VERSIONS_H
 #define API_HISTORY_DECRYPTED_VERSIONS_H

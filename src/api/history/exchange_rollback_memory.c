@@ -21,14 +21,23 @@ bool exchange_rollback_has_budget(const struct exchange *exchange)
     return rollback->batch == NULL && rollback->on_planned == NULL;
 }
 
+/* What the user holds, and what only the budget knows of this rollback. */
+static size_t own_size(const struct exchange *exchange)
+{
+    const struct exchange_rollback *rollback = exchange->past.back.rollback;
+
+    return memory_user_size(exchange->memory.user) + rollback->held + rollback->simulated.held +
+           rollback->decrypted.held;
+}
+
 void exchange_rollback_limit_memory(struct exchange *exchange)
 {
     struct arena *arena = &exchange->arena;
-    size_t used, room;
+    size_t room;
 
     memory_budget_hold(&exchange->past.back.rollback->held, 0);
-    used = memory_budget_used();
-    room = used < memory_budget_size() ? (memory_budget_size() - used) / ARENA_FACTOR : 0;
+    exchange_note_held(exchange);
+    room = memory_budget_room(own_size(exchange)) / ARENA_FACTOR;
     if (exchange_rollback_has_budget(exchange) && room < arena->size_max - arena->size) {
         arena->size_max = arena->size + room;
     }
@@ -37,7 +46,7 @@ void exchange_rollback_limit_memory(struct exchange *exchange)
 bool exchange_rollback_hold_memory(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
-    size_t size = ARENA_FACTOR * exchange->arena.size, current = 0, shown = 0;
+    size_t size = (ARENA_FACTOR - 1) * exchange->arena.size, current = 0, shown = 0;
 
     /* The response has the current values of the restored fields. */
     for (uint32_t i = 0; i < rollback->plan.count; i++) {
@@ -51,8 +60,10 @@ bool exchange_rollback_hold_memory(struct exchange *exchange)
     }
     rollback->is_brief |= rollback->batch == NULL && shown > ROLLBACK_SHOWN_MAX;
     size += rollback->is_brief ? 0 : current;
+    exchange_note_held(exchange); /* This counts the arena itself. */
     memory_budget_hold(&rollback->held, size);
-    if (exchange_rollback_has_budget(exchange) && memory_budget_used() > memory_budget_size()) {
+    if (exchange_rollback_has_budget(exchange) &&
+        memory_budget_pressure(own_size(exchange)) == MEMORY_SPENT) {
         exchange_rollback_fail_memory(exchange);
         return false;
     }
@@ -69,7 +80,7 @@ static size_t size_of_state(const struct view *view)
 void exchange_rollback_fail_memory(struct exchange *exchange)
 {
     const struct exchange_back *back = &exchange->past.back;
-    size_t own = back->rollback->held + back->rollback->simulated.held +
+    size_t own = exchange->memory.held + back->rollback->held + back->rollback->simulated.held +
                  back->rollback->decrypted.held + size_of_state(back->then) +
                  size_of_state(back->after);
     size_t limit_mib = exchange->arena.size_max >> 20;

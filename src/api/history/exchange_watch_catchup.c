@@ -3,7 +3,6 @@
 
 #include "api/exchange_impl.h"
 #include "api/history/past_access.h"
-#include "api/watch/watch_memory.h"
 
 bool exchange_watch_catchup_begin(struct exchange *exchange, uint64_t revision)
 {
@@ -57,7 +56,8 @@ void exchange_watch_catchup_ask(struct exchange *exchange)
     if (watch->catchup.read == NULL) {
         watch->catchup.read = arena_alloc(&exchange->arena, sizeof *watch->catchup.read);
     }
-    if (watch->catchup.read == NULL || watch_memory_is_spent()) {
+    if (watch->catchup.read == NULL ||
+        memory_user_event_pressure(exchange->memory.user) == MEMORY_SPENT) {
         watch->catchup.phase = CATCHUP_PUT_OFF;
         return;
     }

@@ -159,7 +159,11 @@ bool past_access_ends_watch(const struct exchange *exchange, const struct change
 
 struct bytes past_access_queue(const struct exchange *exchange)
 {
-    struct bytes user = exchange->actor.user;
+    return past_access_queue_of(exchange->actor.user);
+}
+
+struct bytes past_access_queue_of(struct bytes user)
+{
     size_t size = strlen(SERVICE_ACCOUNT_PREFIX);
 
     if (!text_begins(user, SERVICE_ACCOUNT_PREFIX)) {

@@ -64,5 +64,6 @@ bool past_access_ends_watch(const struct exchange *exchange, const struct change
 /* The name under which the request's history queries are queued (server/history/past_host.h). The
  * service accounts of a namespace share one, because a tenant can create any number of them. */
 struct bytes past_access_queue(const struct exchange *exchange);
+struct bytes past_access_queue_of(struct bytes user);
 
 #endif

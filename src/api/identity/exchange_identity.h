@@ -52,6 +52,9 @@ const char *exchange_token_rejection(const struct exchange *exchange, struct byt
 /* Whether the client is a trusted authenticating proxy, and names a user. */
 bool exchange_has_proxy_user(struct exchange *exchange);
 
+/* The name of that user; empty if it is not valid. */
+struct bytes exchange_proxy_user_name(struct exchange *exchange);
+
 /* Make that user the actor. False: the request has failed. */
 bool exchange_take_proxy_user(struct exchange *exchange);
 

@@ -70,6 +70,16 @@ static bool read_groups(
     return true;
 }
 
+struct bytes exchange_proxy_user_name(struct exchange *exchange)
+{
+    struct tree tree = {.arena = &exchange->arena};
+    const struct doc user =
+        proxy_headers_user(exchange->shared->access.proxy, exchange->head, &tree);
+    const struct bytes name = tree_text(&user, "username");
+
+    return is_name(name) ? name : bytes_of(NULL, 0);
+}
+
 bool exchange_take_proxy_user(struct exchange *exchange)
 {
     struct tree tree = {.arena = &exchange->arena};

@@ -41,20 +41,20 @@ struct failure limit_failure_of(struct arena *arena, enum err err, const struct 
 
 struct failure limit_failure_history(struct arena *arena, enum err err)
 {
-    const size_t budget_mib = memory_budget_size() >> MIB_SHIFT;
+    const size_t query_mib = memory_budget_size() / 3 * 2 >> MIB_SHIFT;
     struct failure failure = failure_of(arena, err);
 
     if (err == ERR_TOO_MANY) {
         failure.message = text_format(arena,
             "too many history queries are running or waiting: the limit is 32 for one user and 512 "
-            "for all, and they share %zu MiB of memory",
-            budget_mib);
+            "for all, and one user gets at most %zu MiB of the server's memory budget",
+            query_mib);
     } else if (err == ERR_TOO_BIG) {
         failure.message = text_format(arena,
             "the query is too large (limits: %zu MiB of memory, which is a third of the server's "
             "memory limit, and 64 MiB for the result): ask for fewer objects or a shorter range, "
             "or give the server more memory",
-            budget_mib);
+            query_mib);
     } else if (err == ERR_TIMEOUT) {
         failure.message = bytes_of_string(
             "the query did not finish in time (the limit is 5 minutes, or the shorter timeout "

@@ -134,6 +134,7 @@ static void on_core_metrics(struct core_figures *figures)
     env_metrics_write(&text, EXCHANGE_VERSION);
     exchange_write_apiservice_metrics(exchange, &text);
     exchange_fairness_write_metrics(exchange, &text);
+    exchange_memory_write_metrics(exchange, &text);
     exchange_mirror_write_metrics(exchange, &text);
     webhook_client_metrics_write(core_webhook_metrics(exchange->shared->core), &text);
     if (text.err == ERR_OK) {

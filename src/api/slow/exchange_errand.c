@@ -88,6 +88,7 @@ static void on_arrived(struct env_job *job)
         return;
     }
     twin->is_twin = true;
+    exchange_memory_charge(twin, exchange->memory.user, 0);
     *twin->head = *exchange->head;
     twin->actor = *errand->actor;
     twin->errand.meter.begun_ms = errand->meter.begun_ms;

@@ -4,7 +4,6 @@
 #include "api/exchange_impl.h"
 #include "api/front.h"
 #include "api/history/timeline.h"
-#include "api/watch/watch_memory.h"
 #include "base/text.h"
 
 enum {
@@ -99,20 +98,21 @@ void exchange_watch_count_memory(struct exchange *exchange)
     /* A buffer takes up to twice the size of its content. */
     size_t size = 2 * exchange->sink->queued(exchange->sink_data) + watch->catchup.size;
 
-    if (size != watch->held) {
-        watch_memory_hold(&watch->held, size);
-    }
+    memory_user_hold(exchange->memory.user, MEMORY_EVENTS, &watch->held, size);
 }
 
 /* A watch that holds changes from the log frees them by sending them. */
 bool exchange_watch_must_wait(const struct exchange *exchange, const struct object *object)
 {
     return object != NULL && object_body(object).size > EXCHANGE_QUEUE_SCARCE &&
-           exchange->watch.catchup.phase != CATCHUP_TOLD && watch_memory_is_spent();
+           exchange->watch.catchup.phase != CATCHUP_TOLD &&
+           memory_user_event_pressure(exchange->memory.user) == MEMORY_SPENT;
 }
 
 uint64_t exchange_watch_stall_ms(const struct exchange *exchange)
 {
-    return exchange != NULL && exchange->is_watching && watch_memory_is_low() ? LOW_MEMORY_STALL_MS
-                                                                              : FRONT_STALL_MS;
+    return exchange != NULL && exchange->is_watching &&
+                   memory_user_event_pressure(exchange->memory.user) != MEMORY_AMPLE
+               ? LOW_MEMORY_STALL_MS
+               : FRONT_STALL_MS;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The limits of one watch: how long it lasts, and what it holds of the memory for watches
- * (watch_memory.h).
+ * (base/memory_user.h).
  *
  * Thread   the exchange's API thread.
  */

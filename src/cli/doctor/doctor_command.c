@@ -19,6 +19,7 @@
 #include "cli/doctor/controller_check.h"
 #include "cli/doctor/credential_check.h"
 #include "cli/doctor/doctor_machine_linux.h"
+#include "cli/doctor/memory_check.h"
 #include "cli/doctor/migration_check.h"
 #include "cli/doctor/node_login_check.h"
 #include "cli/doctor/pod_checks_linux.h"
@@ -372,6 +373,7 @@ static enum err check_cluster(struct console *console, struct report *report, st
     cluster_check_versions(&survey, print_finding, report);
     retention_check_run(&record, env_wall_ms(console->env), print_finding, report);
     check_quota(&record.replica.state, report);
+    memory_check_run(&survey, print_finding, report);
     check_audit(&record.audit, report);
     check_witness(&record.witness, report);
     if (fork[0] == '\0') {

@@ -439,7 +439,7 @@ enum err query_diff_run(const struct history_query *history_query, const struct 
     enum err err;
 
     arena_init(&comparison.scratch, SCRATCH_MAX);
-    arena_init(&comparison.values, memory_budget_size() / 2);
+    arena_init(&comparison.values, memory_budget_size() / 3);
     err = build_result(&comparison, out_result);
     if (err == ERR_OK && (history_query->flags & QUERY_BRIEF)) {
         err = doc_copy(out_result, arena, out_result);

@@ -22,7 +22,7 @@
 #include "history/replay/snapshots/snapshot_store.h"
 
 enum { ROUND_MIN = 256, ROUND_MAX = 16384 /* Changes per batch. */, ROUND_SIZE_MAX = 1 << 30 };
-enum { BUFFERED_SIZE_MAX = 16 << 20, CACHE_SHARE = 32 /* Of the memory budget. */ };
+enum { BUFFERED_SIZE_MAX = 16 << 20, CACHE_SHARE = 48 /* Of the memory budget. */ };
 
 /* An entry whose changes are buffered, to be reported in reverse order. */
 struct buffered_entry {

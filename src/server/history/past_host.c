@@ -12,7 +12,7 @@
 #include "state/view_sharing.h"
 
 enum {
-    TRIM_SHARE = 8,     /* A job that took this part of the budget returns it to the kernel. */
+    TRIM_SHARE = 12,    /* A job that took this part of the budget returns it to the kernel. */
     CACHE_SHARE = 4,    /* States are cached only while less than this part is in use. */
     CLOCK_INTERVAL = 64 /* A job reads the clock at one check in so many. */
 };
@@ -24,6 +24,7 @@ _Static_assert(STORE_STUDIES_MAX > 2 * PAST_RUNNING_MAX,
 struct charge {
     struct list link;
     struct view *view;
+    struct memory_user *user;
     size_t held;
 };
 
@@ -224,7 +225,8 @@ static void release_charges(struct past_host *host, bool is_all)
         if (is_all || !view_is_shared(charge->view)) {
             list_remove(link);
             view_unref(charge->view);
-            memory_budget_hold(&charge->held, 0);
+            memory_user_hold(charge->user, MEMORY_HISTORY, &charge->held, 0);
+            memory_user_release(&charge->user);
             free(charge);
         }
     }
@@ -377,7 +379,8 @@ enum err past_host_submit(struct past_host *host, struct past_job *job)
     const bool is_own = job->requester.queue.size == 0;
 
     job->host = host;
-    job->account = (struct memory_account){.interrupt = interrupt, .is_exempt = is_own};
+    job->account = (struct memory_account){
+        .user = job->requester.memory_user, .interrupt = interrupt, .is_exempt = is_own};
     if (is_own || may_start(running) || beacon_see(&host->stop) != 0) {
         return start(host, job);
     }
@@ -404,7 +407,8 @@ struct past_views *past_host_views(struct past_host *host)
     return &host->views;
 }
 
-enum err past_host_charge(struct past_host *host, struct view *view, size_t size)
+enum err past_host_charge(
+    struct past_host *host, struct memory_user *user, struct view *view, size_t size)
 {
     struct charge *charge = calloc(1, sizeof *charge);
 
@@ -412,7 +416,8 @@ enum err past_host_charge(struct past_host *host, struct view *view, size_t size
         return ERR_NO_MEMORY;
     }
     charge->view = view_ref(view);
-    memory_budget_hold(&charge->held, size);
+    charge->user = memory_user_ref(user);
+    memory_user_hold(user, MEMORY_HISTORY, &charge->held, size);
     list_push_back(&host->charges, &charge->link);
     return ERR_OK;
 }

@@ -85,9 +85,10 @@ bool past_job_is_overdue(const struct past_job *job);
 struct past_views *past_host_views(struct past_host *host);
 
 /*
- * Count `size` bytes against the memory budget until everybody has released `view`. ERR_NO_MEMORY.
+ * Count `size` bytes for `user` until everybody has released `view`. ERR_NO_MEMORY.
  */
-MUST_USE enum err past_host_charge(struct past_host *host, struct view *view, size_t size);
+MUST_USE enum err past_host_charge(
+    struct past_host *host, struct memory_user *user, struct view *view, size_t size);
 
 /* Call once per second: ends waiting jobs that are no longer wanted, expires cached states, and
  * returns the memory of released ones. */

@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "api/watch/watch_memory.h"
 #include "base/auto.h"
 #include "base/try.h"
 #include "history/breakage/breakage_usage.h"
@@ -16,7 +15,7 @@
 #include "history/rollback/scope/rollback_history.h"
 
 /* Per catch-up batch: the next batch is requested after these changes were sent. */
-enum { CHANGES_MAX = 4096, CHANGES_SIZE_MAX = 8 << 20, WATCH_MEMORY_SHARE = 8 };
+enum { CHANGES_MAX = 4096, CHANGES_SIZE_MAX = 8 << 20, CHANGES_SHARE = 48 /* Of the budget. */ };
 
 struct reading {
     struct past_job job;
@@ -107,7 +106,7 @@ static enum err read_state(const struct past_log *log, const struct past_point *
     struct partial_view view;
 
     request->error = (struct error){0};
-    if (memory_budget_used() > memory_budget_size()) {
+    if (memory_user_pressure(request->requester.memory_user) == MEMORY_SPENT) {
         return ERR_TOO_MANY;
     }
     if (needs_complete_state(request)) {
@@ -245,15 +244,17 @@ static size_t size_of_state(const struct view *view)
 static enum err charge(struct reading *reading)
 {
     const struct core_read_past *request = reading->request;
+    struct memory_user *user = request->requester.memory_user;
     size_t copies = request->range.begin.size > 0 && request->key.size == 0 ? 2 : 1;
 
     if (!reading->is_cached) {
-        TRY(past_host_charge(reading->host, request->view, copies * size_of_state(request->view)));
+        TRY(past_host_charge(
+            reading->host, user, request->view, copies * size_of_state(request->view)));
     }
     /* A fork's state shares most objects with the cached state, but may outlive it. */
-    return reading->fork_state != NULL
-               ? past_host_charge(reading->host, reading->fork_state, size_of_state(request->view))
-               : ERR_OK;
+    return reading->fork_state != NULL ? past_host_charge(reading->host, user, reading->fork_state,
+                                             size_of_state(request->view))
+                                       : ERR_OK;
 }
 
 static void on_read(struct past_job *job, enum err result)
@@ -329,7 +330,7 @@ static enum err keep_change(void *data, const struct past_change *change)
 
     if (change->index != catching_up->index &&
         (changes->count >= CHANGES_MAX || size >= CHANGES_SIZE_MAX ||
-            size > watch_memory_size() / WATCH_MEMORY_SHARE)) {
+            size > memory_budget_size() / CHANGES_SHARE)) {
         return ERR_CANCELED;
     }
     if (catching_up->request->is_for_watch &&
@@ -365,7 +366,9 @@ static enum err catchup(struct past_job *job, const struct past_log *log)
         return rollback_history_read(request->history, log, request->after, request->revision);
     }
     /* The memory may have run out while the job was waiting. */
-    err = watch_memory_is_spent() ? ERR_TOO_MANY : past_changes(log, &walk);
+    err = memory_user_event_pressure(request->requester.memory_user) == MEMORY_SPENT
+              ? ERR_TOO_MANY
+              : past_changes(log, &walk);
     if (err == ERR_GONE) { /* An erasure may have deleted the snapshot during the read. */
         change_list_clear(&request->changes);
         request->size = 0;

@@ -46,8 +46,9 @@ static void decrypt(void *data, const struct object *object, struct arena *arena
 static enum err try_query(struct past_job *job, const struct past_log *log)
 {
     struct core_inquiry *request = LIST_ITEM(job, struct query_job, job)->request;
-    /* The result exists as a document and as JSON, and then as JSON and as the response. */
-    const size_t half = memory_budget_size() / 2;
+    /* The result exists as a document and as JSON, and then as JSON and as the response. A query
+     * can have two thirds of the budget. */
+    const size_t half = memory_budget_size() / 3;
     AUTO(arena_deinit) struct arena arena = {.size_max = half < ARENA_MAX ? half : ARENA_MAX};
     struct context context = {.job = job, .request = request};
     struct past_cache cache = {0};

@@ -23,17 +23,26 @@ import tempfile
 import types
 
 from tests.e2e import server_group
-from tests.e2e.limits.memory_cap import MIB, cap, memory_cgroup
+from tests.e2e.limits.memory_cap import MIB, cap
+from tests.e2e.limits.tenants import capped_server
 from tests.e2e.server_group import TIMEOUT_S, expect, wait_for
 from tests.support import https, selection
 
 API = ("127.0.0.1", 6443)
 MAPS = "/api/v1/namespaces/default/configmaps"
+QUIET_WATCH = MAPS + "?watch=1&labelSelector=none"
+NODE_WATCH = "/api/v1/pods?watch=1&fieldSelector=spec.nodeName%3Da"
 DATA, HEADERS, RST_STREAM, SETTINGS, PING, WINDOW_UPDATE, CONTINUATION = 0, 1, 3, 4, 6, 8, 9
 END_STREAM, END_HEADERS = 1, 4
 REFUSED_STREAM, CANCEL = 7, 8
 STATUS_200 = 0x88  # ":status: 200" in HPACK's static table.
 FRAME_SIZE, DEFAULT_WINDOW = 16384, 65535
+
+
+def literal(text):
+    """A string of at most 16 KiB in HPACK (RFC 7541, 5.2)."""
+    high, low = divmod(len(text) - 127, 128)
+    return bytes([len(text)] if high < 0 else [127, 128 + low, high]) + text.encode()
 
 
 class Client:
@@ -42,7 +51,8 @@ class Client:
     Its streams start with an empty window, so a response stays on the server until read().
     """
 
-    def __init__(self, group, context=None):
+    def __init__(self, group, context=None, token=None):
+        self.token = token
         context = context or https.admin_context(group.data(1))
         context.set_alpn_protocols(["h2"])
         self.socket = context.wrap_socket(socket.create_connection(API, TIMEOUT_S),
@@ -101,10 +111,11 @@ class Client:
         fields = {":method": method, ":scheme": "https", ":path": path, ":authority": API[0],
                   "content-type": "application/" + (
                       "merge-patch+json" if method == "PATCH" else "json")}
+        if self.token is not None:
+            fields["authorization"] = "Bearer " + self.token
         stream = next(self.ids)
-        self.send(HEADERS, flags, stream, "".join(
-            "\0%c%s%c%s" % (len(name), name, len(value), value)
-            for name, value in fields.items()).encode())
+        self.send(HEADERS, flags, stream, b"".join(
+            b"\0" + literal(name) + literal(value) for name, value in fields.items()))
         return stream
 
     def upload(self, stream, body):
@@ -260,14 +271,6 @@ def file_descriptors(group):
     resource.prlimit(pid, resource.RLIMIT_NOFILE, before)
 
 
-class CappedGroup(server_group.Group):
-    cgroup = None
-
-    def reckon_command(self, number, *words):
-        prefix = ["sh", "-c", 'echo $$ >%s/cgroup.procs && exec "$@"' % self.cgroup, "sh"]
-        return [*(prefix if words[0] == "server" else []), self.reckon, *words]
-
-
 def certified(group, name, subject, signer):
     """A TLS context with a new client certificate."""
     key, path = "%s/%s.pem" % (group.folder, name), "/apis/certificates.k8s.io/v1/"
@@ -308,7 +311,7 @@ def watch_until_refused(stack, tls, path, token=None):
         response = client.open("GET", path)
         if response.status != 200:
             expect(response.status == 429 and response.headers["Retry-After"] and
-                   b"a quarter of its memory" in response.read(), "the refusal names the limit")
+                   b"memory budget" in response.read(), "the refusal names the limit")
             expect(response.will_close, "a connection that was not admitted is closed")
             print(count, "watches of", path, flush=True)
             return count, last
@@ -330,70 +333,59 @@ def check_admitted_connection(client):
 
 
 def fill_with_connections(group, stack, user, node):
-    tokens = {role: token_with_role(group, role) for role in ("admin", "cluster-admin")}
-    admitted = [stack.enter_context(Client(group, context)) for context in (
-        https.context(group.data(1) + "/pki/ca.crt", group.folder + "/user.pem"), None)]
-    for client in admitted:
-        expect(client.succeeds(client.request("GET", MAPS + "?watch=1")), "a watch keeps it open")
+    token = token_with_role(group, "admin")
+    admitted = stack.enter_context(Client(group, https.context(
+        group.data(1) + "/pki/ca.crt", group.folder + "/user.pem")))
+    expect(admitted.succeeds(admitted.request("GET", QUIET_WATCH)), "a watch keeps it open")
     count, last = watch_until_refused(stack, user, MAPS + "?watch=1")
-    expect(count > 1200, "a user gets about 1,350 watches")
+    expect(count > 1500, "a user gets about 1,800 watches")
+    other = stack.enter_context(Client(group))  # This keeps the user well beyond the limit.
+    expect(all([other.succeeds(other.request("GET", QUIET_WATCH)) for _ in range(100)]),
+           "another user gets watches")
     anonymous = https.anonymous_context(group.data(1))
-    for tls, path, code in ((user, MAPS, 429), (anonymous, "/readyz", 200),
-                            (anonymous, "/livez", 200), (anonymous, "/healthz", 200),
-                            (anonymous, "/readyz?watch=1", 429), (anonymous, "/version", 429),
-                            (anonymous, "/readyz/%zz", 429),
+    for tls, path, code in ((user, MAPS, 200), (anonymous, "/readyz", 200),
                             (user, "/api/v1/watch/namespaces/default/configmaps", 429)):
         with https.Client("%s:%d" % API, tls) as client:
             expect(client.request("GET", path)[0] == code, "%s gives %d" % (path, code))
-    with group.connect() as admin:
-        expect(admin.open("GET", MAPS + "?watch=1").status == 200, "an administrator can watch")
-    count, _ = watch_until_refused(stack, anonymous, MAPS + "?watch=1", tokens["cluster-admin"])
-    expect(count > 50, "also with a token")
-    expect(watch_until_refused(
-        stack, node, "/api/v1/pods?watch=1&fieldSelector=spec.nodeName%3Da")[0] > 100,
-        "nodes get in after everybody else is refused")
-    for client in admitted:
-        check_admitted_connection(client)
+            expect(client.response.will_close == (tls is user), "only the user is not kept")
+    for tls, own_token, path in ((group.tls, None, MAPS + "?watch=1"), (node, None, NODE_WATCH),
+                                 (anonymous, token, MAPS + "?watch=1")):
+        with https.Client("%s:%d" % API, tls, own_token) as client:
+            expect(client.open("GET", path).status == 200, "other users can watch")
+    check_admitted_connection(admitted)
+    expect(group.create(1, "when-limited")[0] == 201, "an administrator can write")
+    expect(any(b"when-limited" in line for line in last.response), "admitted watches go on")
     for _ in range(3000):  # These stop within the handshake.
         stack.enter_context(socket.create_connection(API, TIMEOUT_S)).sendall(b"\x16\3\1\x3f\0")
     expect(group.create(1, "when-full")[0] == 201, "an administrator can still write")
-    for token, code in (tokens["cluster-admin"], 201), (tokens["admin"], 429), ("invalid", 429):
-        with group.connect(token=token) as client:
-            expect(client.request("POST", MAPS, {"metadata": {"name": "by-token"}})[0] == code,
-                   "only a cluster administrator's token does so too")
-    expect(any(b"when-full" in line for line in last.response), "admitted watches go on")
+    with group.connect(token=token) as client:
+        client.ask("POST", MAPS, {"metadata": {"name": "by-token"}})
 
 
 def fill_with_streams(group, stack):
     for _ in range(100):
         client = stack.enter_context(Client(group))
-        streams = [client.request("GET", MAPS + "?watch=1&labelSelector=none") for _ in range(200)]
+        streams = [client.request("GET", QUIET_WATCH) for _ in range(200)]
         if not all([client.succeeds(one) for one in streams]):
-            expect("a quarter of its memory" in client.read(streams[-1]), "the refusal is named")
+            expect("memory budget" in client.read(streams[-1]), "the refusal is named")
             expect(client.succeeds(client.request("GET", MAPS)), "other requests are served")
             return
     raise SystemExit("no stream is refused")
 
 
-def fill_with_unfinished_requests(group, stack):
+def fill_with_unfinished_requests(group, stack, is_served):
     """No body is sent, and the last client reads no response."""
-    for request in [("POST", MAPS, END_HEADERS)] * 20 + [("GET", "/version")]:
+    for request in [("POST", MAPS, END_HEADERS)] * 25 + [("GET", "/version")]:
         client = stack.enter_context(Client(group))
         streams = [client.request(*request) for _ in range(250)]
         client.ping()
     expect(not client.succeeds(streams[-1]) and client.resets[streams[-1]] == REFUSED_STREAM,
            "the excess can be retried")
-    with Client(group) as client:
-        expect(client.succeeds(client.request("GET", MAPS)), "other requests are served")
+    expect(is_served(), "other users are served")
 
 
 def connections_fit_into_memory(reckon):
-    """The server has the least memory that sizing.md asks for. The kernel would kill it."""
-    resource.setrlimit(resource.RLIMIT_NOFILE, 2 * resource.getrlimit(resource.RLIMIT_NOFILE)[1:])
-    with tempfile.TemporaryDirectory(prefix="reckon-limits-") as work, \
-            memory_cgroup(256 * MIB) as cgroup, CappedGroup(reckon, work) as group:
-        group.cgroup = cgroup
-        group.begin(1)
+    with capped_server(reckon) as group:
         user = certified(group, "user", "/CN=user", "kube-apiserver-client")
         node = certified(group, "node", "/O=system:nodes/CN=system:node:a",
                          "kube-apiserver-client-kubelet")
@@ -401,7 +393,7 @@ def connections_fit_into_memory(reckon):
 
         def is_served():
             with https.Client("%s:%d" % API, user) as client:
-                return client.request("GET", MAPS)[0] == 200
+                return client.open("GET", MAPS + "?watch=1").status == 200
 
         wait_for("the user has access", is_served)
         with contextlib.ExitStack() as stack:
@@ -409,10 +401,11 @@ def connections_fit_into_memory(reckon):
         wait_for("closed connections make room", is_served)
         with contextlib.ExitStack() as stack:
             fill_with_streams(group, stack)
-            expect(not is_served(), "HTTP/2 streams count too")
-        wait_for("closed streams make room", is_served)
+            expect(is_served(), "the streams of one user leave room for others")
+        wait_for("closed streams make room",
+                 lambda: group.metrics()["reckon_memory_used_bytes"] < MIB)
         with contextlib.ExitStack() as stack:
-            fill_with_unfinished_requests(group, stack)
+            fill_with_unfinished_requests(group, stack, is_served)
         with open("/proc/%d/status" % group.processes[1].pid, encoding="ascii") as status:
             print(*(line for line in status if line.startswith(("VmHWM", "RssAnon"))))
 

@@ -123,25 +123,6 @@ def launch_with_large_object(server):
 
 
 @long_case
-def memory_for_responses(server):
-    """The clients ask for 5 GiB. A buffer may take up to twice the size of its response."""
-    def request():
-        connection, code = send_unread_request(server, path)
-        stack.enter_context(connection)
-        return code
-
-    path = launch_with_large_object(server)
-    with contextlib.ExitStack() as stack:
-        buffered = next((count for count in range(250) if request() == 429), 250)
-        expect(100 <= buffered < 250, "512 MiB are buffered, not %d responses" % buffered)
-        server.refused(429, "512 MiB", "GET", path)
-        expect(server.client.response.getheader("Retry-After"), "the client may retry")
-        expect({request() for _ in range(2000)} <= {200, 429}, "all requests are answered")
-        expect(server.ask(1, "GET", "/readyz")[0] == 200, "health checks are served")
-    wait_for("the memory is released", lambda: server.send("GET", path)[0] == 200)
-
-
-@long_case
 def connections(server):
     """The connections send nothing, so the server keeps each for only 10 s."""
     def descriptors():

@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "support/api_rig.h"
 #include "support/wire_vector.h"
@@ -287,18 +288,19 @@ static void long_lists_are_whole_in_every_form(void **cmocka_state)
 
 static void while_all_connections_hold_too_much_nobody_gets_more(void **cmocka_state)
 {
-    struct api_rig *rig = *cmocka_state;
-    struct budget *held = core_held(rig->core);
+    size_t others = 0;
     struct api_answer answer;
 
     ask_only(cmocka_state, "GET", MAPS, "", 200);
-    held->held_max = 0;
+    memory_budget_set(64 << 20);
+    memory_budget_hold(&others, 81 << 20);
     answer = ask(cmocka_state, "GET", MAPS, "", 429);
     assert_text(&answer, "reason", "TooManyRequests");
     assert_true(text_is(api_answer_header(&answer, "Retry-After"), "1"));
     api_answer_deinit(&answer);
     ask_only(cmocka_state, "GET", "/healthz", "", 200);
-    held->held_max = CORE_HELD_MAX;
+    memory_budget_hold(&others, 0);
+    memory_budget_set(SIZE_MAX);
     ask_only(cmocka_state, "GET", MAPS, "", 200);
 }
 

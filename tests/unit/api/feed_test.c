@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "api/feed.h"
+#include "base/memory_budget.h"
 #include "state/command.h"
 #include "state/state.h"
 
@@ -152,11 +153,37 @@ static void what_is_kept_for_pages_goes_with_time(void **cmocka_state)
     state_destroy(&state);
 }
 
+static void the_window_shrinks_when_others_take_the_memory(void **cmocka_state)
+{
+    struct state *state = state_create();
+    struct feed_window window;
+    size_t others = 0;
+    (void)cmocka_state;
+
+    memory_budget_set(1 << 20);
+    feed_window_init(&window, state_view(state));
+    for (int i = 0; i < 400; i++) {
+        push(&window, state, "a", false);
+    }
+    assert_in_range(window.size, 500 << 10, 512 << 10);
+    memory_budget_hold(&others, 768 << 10);
+    feed_window_age(&window, 1);
+    assert_in_range(window.size, 120 << 10, 128 << 10);
+    memory_budget_hold(&others, 2 << 20);
+    push(&window, state, "a", false);
+    assert_in_range(window.size, 28 << 10, 32 << 10);
+    memory_budget_hold(&others, 0);
+    memory_budget_set(SIZE_MAX);
+    feed_window_deinit(&window);
+    state_destroy(&state);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cursor_sees_every_change_behind_its_revision),
         cmocka_unit_test(a_reset_ends_cursors),
+        cmocka_unit_test(the_window_shrinks_when_others_take_the_memory),
         cmocka_unit_test(views_of_the_recent_past_are_found),
         cmocka_unit_test(what_is_kept_for_pages_goes_with_time),
     };

@@ -13,7 +13,6 @@
 #include <string.h>
 
 #include "api/front_streams.h"
-#include "api/watch/watch_memory.h"
 #include "base/memory_budget.h"
 #include "base/text.h"
 #include "support/api_rig.h"
@@ -626,14 +625,17 @@ static void a_stalled_watch_is_reset_early_when_memory_is_low(void **cmocka_stat
     client_send(&client);
     api_rig_run_for(&client.rig, 10000);
     assert_false(answer_of(&client, id)->is_closed);
-    assert_true(memory_budget_used() > 100000);
-    watch_memory_hold(&others, WATCH_MEMORY_MAX);
+    assert_true(memory_budget_used() > 300000);
+    memory_budget_set(64 << 20);
+    memory_budget_hold(&others, 62 << 20);
     api_rig_run_for(&client.rig, 3000);
-    watch_memory_hold(&others, 0);
+    memory_budget_hold(&others, 0);
+    memory_budget_set(SIZE_MAX);
     assert_true(answer_of(&client, id)->is_closed);
     assert_false(client.is_closed);
-    assert_int_equal(memory_budget_used(), 0);
+    assert_true(memory_budget_used() < 200000);
     client_deinit(&client);
+    assert_int_equal(memory_budget_used(), 0);
 }
 
 static void on_drained(void *data)

@@ -50,9 +50,10 @@ TEST_WITH(arenas_buffers_and_maps_count_until_they_are_freed, set_up, tear_down)
     assert_int_equal(account.used, 0);
 }
 
-TEST_WITH(an_account_beyond_the_budget_fails_for_good, set_up, tear_down)
+TEST_WITH(an_account_beyond_two_thirds_of_the_budget_fails_for_good, set_up, tear_down)
 {
-    memory_account_add(BUDGET);
+    assert_int_equal(memory_budget_room(0) / MIB, 21);
+    memory_account_add((ptrdiff_t)memory_budget_room(0));
     assert_int_equal(memory_account_check(), ERR_OK);
     memory_account_add(MIB);
     assert_int_equal(memory_account_check(), ERR_TOO_BIG);

@@ -36,7 +36,7 @@ enum {
     NOTES_SIZE_MAX = 1 << 20,
     CONFLICTS_MAX = 16,
     LATE_ROUNDS_MAX = 3,
-    ROUND_SHARE = 4 /* A round takes at most this part of the memory budget. */
+    ROUND_SHARE = 6 /* A round takes at most this part of the memory budget. */
 };
 
 struct redacting {

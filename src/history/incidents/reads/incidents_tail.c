@@ -31,7 +31,7 @@ enum {
     CLUSTER_ITEMS_MAX = 1 << 17,
     SMALL_CLUSTER_ITEMS_MAX = 2 * LOG_INDEX_ENTRIES, /* For a query of one namespace. */
     CACHED_SIZE_MAX = 512 << 20,
-    CACHED_SHARE = 4 /* The caches take at most this part of the memory budget. */
+    CACHED_SHARE = 6 /* The caches take at most this part of the memory budget. */
 };
 
 static size_t cached_size_max(void)

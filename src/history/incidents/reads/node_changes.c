@@ -12,7 +12,7 @@
 
 enum {
     KEPT_SIZE_MAX = 64 << 20,
-    KEPT_SHARE = 8 /* The kept Nodes take at most this part of the memory budget. */
+    KEPT_SHARE = 12 /* The kept Nodes take at most this part of the memory budget. */
 };
 
 /* Covers the revisions after `after` and up to `to`. Both arrays have the newest change first. */

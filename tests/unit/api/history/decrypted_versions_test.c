@@ -113,7 +113,7 @@ TEST_WITH(small_objects_and_those_beyond_the_budget_are_not_taken, setup, teardo
     AUTO(object_release) struct object *second = create_secret('c', LARGE);
     const size_t used = memory_budget_used();
 
-    memory_budget_set((size_t)4 * LARGE);
+    memory_budget_set((size_t)6 * LARGE);
     assert_int_equal(get(small, ERR_OK), 0);
     assert_int_equal(get(first, ERR_OK), 'b');
     assert_int_equal(get(second, ERR_OK), 0);

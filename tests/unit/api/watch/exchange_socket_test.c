@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/exchange.h"
 #include "api/front.h"
+#include "base/memory_budget.h"
 #include "base/text.h"
 #include "support/node_paper.h"
 #include "unit/unit.h"
@@ -191,7 +192,7 @@ TEST_WITH(a_client_that_reads_no_pongs_gets_no_more, set_up, tear_down)
     for (int i = 0; i < TIMES; i++) {
         say(&talker, bytes_of(pings, sizeof pings));
     }
-    assert_true(core_held(rig.core)->held < 4 * EXCHANGE_QUEUE_MAX);
+    assert_true(memory_budget_used() < 4 * EXCHANGE_QUEUE_MAX);
     end_talking(&talker);
 }
 

@@ -3,8 +3,8 @@
 
 #include <stdio.h>
 
-#include "api/watch/watch_memory.h"
 #include "base/auto.h"
+#include "base/memory_user.h"
 #include "state/command.h"
 #include "state/incarnation_key.h"
 #include "support/api_rig.h"
@@ -40,27 +40,31 @@ static unsigned count_events(const char *path)
 
 static void on_memory_freed(void *data)
 {
-    watch_memory_hold(data, 0);
+    memory_user_hold(data, MEMORY_EVENTS, &others, 0);
 }
 
 TEST(a_large_event_waits_for_memory_and_none_is_lost)
 {
     static const char *const paths[] = {
         MAPS "?watch=1&timeoutSeconds=6", MAPS "?watch=1&timeoutSeconds=6&resourceVersion=1"};
+    struct memory_user *user = memory_user_find(bytes_of_string("test"), bytes_of(NULL, 0));
     struct env_timer *timer = NULL;
 
+    memory_budget_set(64 << 20);
     api_rig_init_simulated(&rig);
     api_rig_make_namespace(&rig, "one");
     create(1);
     create(20000);
     create(3);
-    assert_int_equal(env_timer_create(rig.world.env, on_memory_freed, &others, &timer), ERR_OK);
+    assert_int_equal(env_timer_create(rig.world.env, on_memory_freed, user, &timer), ERR_OK);
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
-        watch_memory_hold(&others, WATCH_MEMORY_MAX);
+        memory_user_hold(user, MEMORY_EVENTS, &others, 16 << 20);
         assert_int_equal(count_events(paths[i]), 1);
         env_timer_start(timer, 2000, 0);
         assert_int_equal(count_events(paths[i]), 3);
     }
+    memory_user_release(&user);
+    memory_budget_set(SIZE_MAX);
     env_timer_destroy(&timer);
     api_rig_deinit(&rig);
 }

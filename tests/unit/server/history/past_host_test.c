@@ -273,7 +273,7 @@ TEST_WITH(a_past_state_counts_until_its_last_user_releases_it, begin, end)
     store_rig_write(&rig, 1, 1, 10, 100);
     store_rig_archive(&rig, 10);
     memory_budget_set(8 << 20);
-    assert_int_equal(past_host_charge(host, view, 7 << 20), ERR_OK);
+    assert_int_equal(past_host_charge(host, NULL, view, 7 << 20), ERR_OK);
     past_host_tick(host);
     assert_int_equal(run_with_memory("alice"), ERR_TOO_MANY);
     view_release(&view);
