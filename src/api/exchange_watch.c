@@ -243,8 +243,10 @@ static enum err convert_state(struct exchange *exchange)
 /* Whether the client takes more beside `events`, and others need not have their turn. */
 static bool has_room(const struct exchange *exchange, const struct buffer *events)
 {
+    const size_t size = events->size + exchange->sink->queued(exchange->sink_data);
+
     return exchange->watch.work < EXCHANGE_TURN &&
-           events->size + exchange->sink->queued(exchange->sink_data) < exchange_room(exchange);
+           (size < EXCHANGE_QUEUE_SCARCE || size < exchange_room(exchange));
 }
 
 /* Go on with the state, and say where it ends. */

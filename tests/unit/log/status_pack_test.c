@@ -57,6 +57,11 @@ static void fill(struct status_record *record)
     record->history.is_cut_by_size = true;
     record->history.has_unreadable_states = true;
     record->backup.gaps = (struct status_backup_gaps){24, 25, 26, 27, 28};
+    record->memory.budget = 29;
+    record->memory.used = 30;
+    record->memory.held[MEMORY_HISTORY] = 31;
+    record->memory.is_limited = true;
+    strcpy(record->memory.user, "ann");
     record->audit.is_enabled = true;
     record->audit.index = 17;
     record->audit.lag_ms = 18;
