@@ -127,7 +127,8 @@ static enum err on_version(void *data, const struct past_change *change)
     uint64_t deleted;
 
     if (before == NULL) {
-        before = replaced = incidents_replaced(search, change->key, change->revision, &deleted);
+        replaced = incidents_replaced(search, change->key, change->revision, &deleted);
+        before = replaced;
     }
     arena_reset(&search->scratch);
     if (before != NULL && change->after != NULL) {
