@@ -200,9 +200,10 @@ static bool may_harm_deployment(struct bytes payload)
     return mentions_any(payload, words);
 }
 
+/* Match the whole MessagePack string, because every Job has the policy TerminatingOrFailed. */
 static bool may_harm_job(struct bytes payload)
 {
-    return text_contains(payload, "Failed");
+    return text_contains(payload, "\246Failed");
 }
 
 /* Match a payload that lacks the MessagePack key "addresses", or a delta that removes it. */

@@ -90,6 +90,14 @@ TEST(each_symptom_is_read_and_its_first_write_is_recognised)
     }
 }
 
+TEST(the_default_policy_of_a_job_is_not_indexed)
+{
+    const struct object_key job = object_key_of("batch", "jobs", "shop", "web");
+
+    assert_false(
+        symptom_may_begin(&job, body_of("spec: {podReplacementPolicy: TerminatingOrFailed}")));
+}
+
 TEST(finished_and_terminating_pods_have_no_symptom)
 {
     const struct object_key key = object_key_of("", "pods", "shop", "a");
