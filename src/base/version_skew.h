@@ -12,7 +12,7 @@
 #include "base/error.h"
 
 /* The previous release. */
-#define OLDEST_PEER "0.10.0"
+#define OLDEST_PEER "0.11.0"
 
 /* Whether `version`, such as "0.9.0", is before `release`, or before OLDEST_PEER. */
 bool version_skew_is_before(struct bytes version, const char *release);

@@ -9,10 +9,6 @@
 #include "base/try.h"
 #include "base/version_skew.h"
 
-/* 0.9.0 and 0.10.0 send the same HELLO, with this level and without a version. */
-#define UNNAMED_VERSION "0.10.0"
-enum { UNNAMED_LEVEL = 14 };
-
 enum { HEAD_SIZE = 32, CLUSTER_ID_SIZE = 16 };
 
 _Static_assert(2 * CLUSTER_ID_SIZE == PKI_CLUSTER_ID_MAX, "certificates name the same id in hex");
@@ -73,16 +69,15 @@ static void read_claimed(struct bytes *rest, char *out, size_t size)
 }
 
 /* `tail` has the level, then the version and the claim's texts, each up to a NUL, and then whatever
- * later versions add. */
+ * later versions add. Releases before 0.11.0 send no version. */
 static void read_release(struct bytes tail, struct link_hello *hello)
 {
     const struct bytes version =
         tail.size > 2 ? bytes_of(tail.base + 2, strnlen((const char *)tail.base + 2, tail.size - 2))
-                      : bytes_of_string(UNNAMED_VERSION);
+                      : bytes_of_string("");
 
     hello->level = tail.size >= 2 ? bytes_get_u16(tail.base) : 0;
-    hello->is_unnamed = tail.size <= 2;
-    hello->is_too_old = hello->level < UNNAMED_LEVEL || version_skew_is_too_old(version);
+    hello->is_too_old = version_skew_is_too_old(version);
     if (tail.size > 3 + version.size) {
         tail = bytes_of(tail.base + 3 + version.size, tail.size - 3 - version.size);
         read_claimed(&tail, hello->claim.command, sizeof hello->claim.command);

@@ -12,8 +12,7 @@
 
 #include "log/link.h"
 
-/* Of frames and their payloads. 0.10.0 accepts only a range that includes the first, and sends
- * HEALTH and CHAIN only to a server that names the second. */
+/* Of frames and their payloads. The range that a hello names must include the first. */
 #define HELLO_FORMAT 1
 #define HELLO_FORMAT_MAX 3
 #define HELLO_SIZE_MAX (34 + ENV_ADDRESS_MAX + sizeof RECKON_VERSION + sizeof(struct link_claim))

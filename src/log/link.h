@@ -63,7 +63,6 @@ struct link_hello {
     unsigned level;                /* Up to which the other end reads; of our own: HELLO_LEVEL. */
     struct link_claim claim;
     bool is_too_old; /* In a received hello: its release is before OLDEST_PEER. */
-    bool is_unnamed; /* It has no version, like that of 0.9.0 and of 0.10.0. */
 };
 
 struct link_callbacks {

@@ -65,8 +65,6 @@ struct peers {
     void *revoked_data;
     peers_removed_fn is_removed; /* NULL: none was. */
     void *removed_data;
-    peers_too_old_fn is_too_old; /* NULL: none is. */
-    void *too_old_data;
     bool is_open;
     size_t count;
     struct peer *peers[PEERS_MAX]; /* In the order in which they became known. */
@@ -285,8 +283,7 @@ static bool is_accepted(void *data, const struct link_hello *hello,
 {
     const struct channel *channel = data;
 
-    if (peers_is_revoked(channel->peer->peers, identity, error) ||
-        peers_is_too_old(channel->peer->peers, hello, error)) {
+    if (peers_is_revoked(channel->peer->peers, identity, error)) {
         return false;
     }
     if (hello->server_id == channel->peer->id) {
@@ -545,32 +542,13 @@ bool peers_is_revoked(
     return true;
 }
 
-void peers_set_too_old(struct peers *peers, peers_too_old_fn is_too_old, void *data)
-{
-    peers->is_too_old = is_too_old;
-    peers->too_old_data = data;
-}
-
-bool peers_is_too_old(
-    const struct peers *peers, const struct link_hello *hello, struct error *error)
-{
-    return hello->is_unnamed && peers->is_too_old != NULL &&
-           peers->is_too_old(peers->too_old_data, hello->server_id, error);
-}
-
-static bool is_refused(const struct peers *peers, const struct link *link)
-{
-    return peers_is_revoked(peers, link_identity(link), NULL) ||
-           (link_is_ready(link) && peers_is_too_old(peers, link_peer_hello(link), NULL));
-}
-
 void peers_review(struct peers *peers)
 {
     for (size_t i = 0; i < peers->count; i++) {
         struct peer *peer = peers->peers[i];
         for (enum way way = 0; way < WAY_COUNT; way++) {
             struct link **link = &peer->channels[way].link;
-            if (*link == NULL || !is_refused(peers, *link)) {
+            if (*link == NULL || !peers_is_revoked(peers, link_identity(*link), NULL)) {
                 continue;
             }
             link_destroy(link, false);

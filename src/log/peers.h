@@ -109,16 +109,7 @@ typedef bool (*peers_removed_fn)(void *data, uint64_t id);
  * they may hold a log that has diverged from ours. */
 void peers_set_removed(struct peers *peers, peers_removed_fn is_removed, void *data);
 
-/* Whether the server with this ID has recorded a release before OLDEST_PEER; `error` may be NULL.
- */
-typedef bool (*peers_too_old_fn)(void *data, uint64_t id, struct error *error);
-
-/* Ask this about servers whose hello has no version (NULL: none is too old, as at first). */
-void peers_set_too_old(struct peers *peers, peers_too_old_fn is_too_old, void *data);
-bool peers_is_too_old(
-    const struct peers *peers, const struct link_hello *hello, struct error *error);
-
-/* End the connections to and from servers that are now revoked or too old. */
+/* End the connections to and from servers that are now revoked. */
 void peers_review(struct peers *peers);
 
 /* Take over an accepted link that is ready and comes from a server. Refused (destroyed) where the

@@ -82,11 +82,9 @@ static bool is_accepted(void *data, const struct link_hello *hello,
     if (peers_is_revoked(porter->options.peers, identity, error)) {
         return false;
     }
-    if (!link_is_between_servers(hello->purpose)) {
+    if (!link_is_between_servers(hello->purpose) ||
+        peers_is_welcome(porter->options.peers, hello->server_id)) {
         return true;
-    }
-    if (peers_is_welcome(porter->options.peers, hello->server_id)) {
-        return !peers_is_too_old(porter->options.peers, hello, error);
     }
     error_set(
         error, ERR_FORBIDDEN, "server %llu is not a member", (unsigned long long)hello->server_id);

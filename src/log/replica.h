@@ -233,7 +233,6 @@ struct replica_change {
     enum replica_change_kind kind;
     uint64_t id;
     const char *address; /* ADD; must stay until on_done. */
-    bool stays_learner;  /* ADD ends when it has caught up. A later ADD promotes it. */
     uint64_t timeout_ms; /* 0: 60 s. */
     replica_change_fn on_done;
     unsigned phase;       /* Private. */

@@ -141,10 +141,6 @@ static void advance_catching_up(struct replica *replica)
         break;
     case CONSENSUS_CAUGHT_UP:
         consensus_unwatch(replica->consensus);
-        if (change->stays_learner) {
-            finish(replica, ERR_OK, "");
-            break;
-        }
         change->phase = CHANGE_PROMOTING;
         err = append_member(replica, change->id, change->address, true);
         if (err != ERR_OK) {

@@ -7,8 +7,7 @@
 
 enum {
     FIELDS = 51,
-    FIELDS_WITH_CLOCKS = 49,
-    FIELDS_MIN = 47, /* What the previous release sends. */
+    FIELDS_MIN = 49, /* What the previous release sends. */
     FIELDS_MAX = 256,
     REPAIR_FIELDS = 5,
     MEMORY_FIELDS = 4 + MEMORY_USES,
@@ -371,10 +370,8 @@ enum err status_pack_decode(struct bytes packed, struct status_record *out_recor
     read_history(&reader, &record.history);
     record.has_reserve = pack_read_bool(&reader);
     read_gaps(&reader, &record.backup.gaps);
-    record.history.has_unreadable_states = count > FIELDS_MIN && pack_read_bool(&reader);
-    if (count >= FIELDS_WITH_CLOCKS) {
-        read_clocks(&reader, status);
-    }
+    record.history.has_unreadable_states = pack_read_bool(&reader);
+    read_clocks(&reader, status);
     if (count >= FIELDS) {
         record.admission = (enum replica_admission)pack_read_uint(&reader, REPLICA_ADMITS_NOTHING);
         read_memory(&reader, &record.memory);

@@ -35,7 +35,7 @@ enum status_backup_state {
     STATUS_BACKUP_FAILING
 };
 
-/* The periods within the backup's retention that it cannot restore. Since version 0.10.0. */
+/* The periods within the backup's retention that it cannot restore. */
 struct status_backup_gaps {
     uint64_t count;
     uint64_t first_revision, last_revision; /* What the newest one lacks. */
@@ -67,7 +67,7 @@ struct status_controllers {
     char example[STATUS_FAILURE_MAX]; /* One of them, with its error. */
 };
 
-/* How far back the history reaches, as of a few seconds ago. Since version 0.10.0. */
+/* How far back the history reaches, as of a few seconds ago. */
 struct status_history {
     uint64_t oldest_revision, oldest_ms;    /* The oldest state that can be read; 0: unknown. */
     uint64_t retention_ms, retention_bytes; /* As configured. */

@@ -17,7 +17,6 @@
 #include "server/joining.h"
 #include "server/kubelet/address_claim.h"
 #include "server/node_claim.h"
-#include "server/port_guard.h"
 #include "state/fork.h"
 #include "state/mirror.h"
 #include "state/object.h"
@@ -44,7 +43,6 @@ struct asking {
     struct proposal proposal;
     uint64_t server_id; /* JOIN: the number being taken; ENTER: of the server that asks. */
     unsigned level;     /* Up to which it reads. */
-    bool is_unnamed;    /* Its hello has no version. */
     unsigned attempts;
     uint8_t token_id[TOKEN_ID_SIZE];
     uint8_t token_secret[TOKEN_SECRET_SIZE];
@@ -590,21 +588,13 @@ static enum err judge_server(const struct asking *asking, struct error *error)
     return check_address_is_free(asking, &status, error);
 }
 
-/* A server whose hello has no version stays a learner until it has recorded one, and asks again.
- * If it voted first and then proved too old, its refusal could cost the cluster its quorum. */
 static void add_member(struct asking *asking)
 {
-    char name[JOIN_RECORD_NAME_MAX];
     struct error error = {0};
     enum err err = judge_level(asking, &error);
 
-    join_record_name_server(asking->server_id, name);
     if (err == ERR_OK) {
         err = judge_server(asking, &error);
-    }
-    if (err == ERR_OK && asking->is_unnamed &&
-        port_guard_is_too_old(asking->doorkeeper->options.machine, asking->server_id, &error)) {
-        err = error.code = ERR_CONFLICT; /* The code with which every release exits. */
     }
     if (err == ERR_EXISTS) {
         finish_err(asking, ERR_OK, "");
@@ -614,8 +604,6 @@ static void add_member(struct asking *asking)
         asking->change = (struct replica_change){.kind = REPLICA_ADD,
             .id = asking->server_id,
             .address = asking->address,
-            .stays_learner =
-                asking->is_unnamed && find(asking->doorkeeper, LEVEL_RESOURCE, name) == NULL,
             .on_done = on_member_added};
         err = replica_change(asking->doorkeeper->options.replica, &asking->change);
         if (err != ERR_OK) {
@@ -734,7 +722,6 @@ void doorkeeper_ask(struct doorkeeper *doorkeeper, struct desk_call *call, enum 
     asking->call = call;
     asking->verb = verb;
     asking->level = desk_caller_hello(call)->level;
-    asking->is_unnamed = desk_caller_hello(call)->is_unnamed;
     snprintf(asking->source, sizeof asking->source, "%s", desk_caller(call));
     buffer_init(&asking->request, PKI_PEM_SIZE_MAX);
     err =

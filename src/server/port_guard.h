@@ -28,13 +28,6 @@ void port_guard_init(struct port_guard *guard, struct state_machine *machine, st
 /* Also check the admin clients of `desk`, which must live until the last entry is applied. */
 void port_guard_serve(struct port_guard *guard, struct desk *desk);
 
-/* From now on, refuse a server whose hello has no version if its own record names a release before
- * OLDEST_PEER. Call it after a linearizable read: an earlier state may lack a server's upgrade. */
-void port_guard_check_versions(struct port_guard *guard);
-
-/* Whether that server has recorded a release before OLDEST_PEER. If so, `error` says what to do. */
-bool port_guard_is_too_old(const struct state_machine *machine, uint64_t id, struct error *error);
-
 /* Accepts a zeroed guard. */
 void port_guard_deinit(struct port_guard *guard);
 

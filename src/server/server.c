@@ -455,7 +455,6 @@ static void on_config_known(void *data)
 {
     struct server *server = data;
 
-    port_guard_check_versions(&server->guard);
     if (server->api != NULL) {
         api_host_follow_config(server->api);
     }

@@ -36,6 +36,10 @@ if(RECKON_CHECK)
         ${PROJECT_SOURCE_DIR}/tests/upgrade/releases.py previous)
     set_tests_properties(upgrade/build-previous PROPERTIES LABELS e2e ${computes} TIMEOUT 3600
         COST 1000 FIXTURES_SETUP release-previous ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1)
+    add_test(NAME upgrade/build-0.10.0 COMMAND ${Python3_EXECUTABLE}
+        ${PROJECT_SOURCE_DIR}/tests/upgrade/releases.py 0.10.0)
+    set_tests_properties(upgrade/build-0.10.0 PROPERTIES LABELS e2e ${computes} TIMEOUT 3600
+        COST 1000 FIXTURES_SETUP release-0.10.0 ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1)
     e2e_test(shared_dual_stack fixtures/shared_cluster dual_stack --old-node previous)
     set_tests_properties(e2e/shared_dual_stack PROPERTIES TIMEOUT 1800)
     e2e_test(upgrade_rolling ../upgrade/rolling)
@@ -168,7 +172,7 @@ e2e_test(redaction_recipients redaction/recipients)
 e2e_test(redaction_edited_text redaction/edited_text)
 e2e_test(redaction_after_purge redaction/after_purge)
 set_tests_properties(e2e/redaction_edited_text e2e/redaction_after_purge
-    PROPERTIES FIXTURES_REQUIRED release-previous)
+    PROPERTIES FIXTURES_REQUIRED release-0.10.0)
 e2e_test(redaction_every_server redaction/every_server)
 if(RECKON_LONG)
     e2e_test(quiet_retention retention/quiet every_server stopped_follower)

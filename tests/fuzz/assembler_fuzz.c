@@ -42,7 +42,6 @@ static void read_hello(const struct frame *frame)
         CHECK(decoded.level == HELLO_LEVEL && !decoded.is_too_old);
         decoded.level = hello.level;
         decoded.is_too_old = hello.is_too_old;
-        decoded.is_unnamed = hello.is_unnamed;
         CHECK(memcmp(&hello, &decoded, sizeof hello) == 0);
         hello.claim = (struct link_claim){0};
         size = hello_encode(again, &hello) - 6 - sizeof RECKON_VERSION;

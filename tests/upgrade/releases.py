@@ -18,7 +18,15 @@ import tempfile
 from tests import ROOT
 
 # The newest comes first.
-COMMITS = {"0.10.0": "18b2c1914b6b38d68db0ae29edc6dffcd0b95f62"}
+COMMITS = {"0.11.0": "6ef18428dd89a488f573faa13827938f2c76896b",
+           "0.10.0": "18b2c1914b6b38d68db0ae29edc6dffcd0b95f62"}
+# The purges of 0.10.0 have left data that no later release writes. Its command stands in for a
+# cluster that was upgraded afterwards. Servers would refuse it, so its HELLO names a later version.
+EDITS = {COMMITS["0.10.0"]: [
+    ("src/log/hello.h", "ENV_ADDRESS_MAX + 2)", "ENV_ADDRESS_MAX + 8)"),
+    ("src/log/hello.c", "return HEAD_SIZE + address_size + 2;",
+     'memcpy(out + HEAD_SIZE + address_size + 2, "9.0.0", 6);'
+     "return HEAD_SIZE + address_size + 8;")]}
 CACHE = pathlib.Path(os.environ.get("RECKON_CACHE", "/var/cache/reckon"), "releases")
 
 
@@ -32,13 +40,17 @@ def why_missing(commit):
 
 
 def build(commit, path):
+    def run(*words):
+        subprocess.run(words, cwd=folder, stdin=subprocess.DEVNULL, stdout=sys.stderr, check=True)
+
     with tempfile.TemporaryDirectory(prefix="reckon-release-") as folder:
-        for words in (["git", "-C", ROOT, "archive", "--output", folder + "/source.tar", commit],
-                      ["tar", "-xf", "source.tar"],
-                      ["cmake", "--preset", "release", "--log-level=WARNING", "-DRECKON_QUICK=ON"],
-                      ["cmake", "--build", "build/release", "--target", "reckon", "--", "--quiet"]):
-            subprocess.run(words, cwd=folder, stdin=subprocess.DEVNULL, stdout=sys.stderr,
-                           check=True)
+        run("git", "-C", ROOT, "archive", "--output", folder + "/source.tar", commit)
+        run("tar", "-xf", "source.tar")
+        for name, old, new in EDITS.get(commit, []):
+            file = pathlib.Path(folder, name)
+            file.write_text(file.read_text("utf-8").replace(old, new), "utf-8")
+        run("cmake", "--preset", "release", "--log-level=WARNING", "-DRECKON_QUICK=ON")
+        run("cmake", "--build", "build/release", "--target", "reckon", "--", "--quiet")
         # An interrupted copy must not look like a finished build.
         shutil.copy(folder + "/build/release/reckon", path.with_suffix(".new"))
         path.with_suffix(".new").rename(path)
@@ -49,7 +61,7 @@ def binary(version):
     if version == "previous":
         version = next(iter(COMMITS))
     commit = COMMITS[version]
-    path = CACHE / commit / "reckon"
+    path = CACHE / (commit + "-edited" * (commit in EDITS)) / "reckon"
     if not path.exists():
         if reason := why_missing(commit):
             print("not tested: release %s needs the commit %.8s: %s" % (version, commit, reason))

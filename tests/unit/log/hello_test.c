@@ -40,10 +40,6 @@ static void a_hello_comes_back_as_it_went(void **cmocka_state)
     assert_string_equal(out.address, server_hello.address);
     assert_int_equal(out.level, HELLO_LEVEL);
     assert_false(out.is_too_old);
-    assert_false(out.is_unnamed);
-    assert_int_equal(
-        hello_decode(bytes_of(payload, size - sizeof RECKON_VERSION), &out, &error), ERR_OK);
-    assert_true(out.is_unnamed);
 }
 
 static void the_longest_address_fits(void **cmocka_state)
@@ -147,7 +143,8 @@ static void a_server_before_the_previous_release_is_refused(void **cmocka_state)
     } cases[] = {
         {TAIL(""), ERR_VERSION},      /* 0.1.0 */
         {TAIL("\14\0"), ERR_VERSION}, /* 0.8.0 */
-        {TAIL("\16\0"), ERR_OK},      /* 0.10.0 */
+        {TAIL("\16\0"), ERR_VERSION}, /* 0.10.0 */
+        {TAIL("\16\0000.11.0\0"), ERR_OK},
         {TAIL("\16\0000.9.0\0"), ERR_VERSION},
         {TAIL("\17\0001.0.0\0later"), ERR_OK},
     };
@@ -167,7 +164,7 @@ static void a_server_before_the_previous_release_is_refused(void **cmocka_state)
             ERR_OK);
         assert_int_equal(hello_judge_caller(&own, &hello, NULL, &error), cases[i].wanted);
         assert_int_equal(hello_judge_server(&own, &hello, NULL, &error), cases[i].wanted);
-        assert_true(cases[i].wanted == ERR_OK || strstr(error.text, "through 0.10.0") != NULL);
+        assert_true(cases[i].wanted == ERR_OK || strstr(error.text, "through 0.11.0") != NULL);
     }
 }
 

@@ -109,7 +109,7 @@ static void what_a_later_version_adds_is_ignored(void **cmocka_state)
     assert_int_equal(status_pack_decode(buffer_bytes(&out), &record), ERR_OK);
 }
 
-/* 0.9.0 sends 36 values. */
+/* 0.10.0 sends 47 values. */
 static void a_status_with_fewer_values_is_from_an_old_server(void **cmocka_state)
 {
     AUTO(buffer_deinit) struct buffer out = {.size_max = 65536};
@@ -118,7 +118,7 @@ static void a_status_with_fewer_values_is_from_an_old_server(void **cmocka_state
     (void)cmocka_state;
     fill(&record);
     assert_int_equal(status_pack_encode(&record, &out), ERR_OK);
-    out.base[2] = 36;
+    out.base[2] = 47;
     assert_int_equal(status_pack_decode(buffer_bytes(&out), &record), ERR_VERSION);
 }
 

@@ -14,9 +14,7 @@
 #include "server/data_dir.h"
 #include "server/join_record.h"
 #include "server/joining.h"
-#include "state/level.h"
 #include "support/server_rig.h"
-#include "support/unit/wrap.h"
 
 static struct server_rig rig;
 
@@ -255,43 +253,6 @@ static void a_voter_enters_at_its_own_address_only(void **cmocka_state)
     assert_int_equal(none.result, ERR_INVALID);
 }
 
-/* If set, servers behave like this release: their hello has no version, but their record has. */
-static const char *unnamed_release;
-
-WRAP(size_t, hello_encode, uint8_t *out, const struct link_hello *hello)
-{
-    return __real_hello_encode(out, hello) - (unnamed_release != NULL ? sizeof RECKON_VERSION : 0);
-}
-
-WRAP(enum err, level_encode, const struct level_record *record, struct buffer *out)
-{
-    struct level_record changed = *record;
-
-    if (unnamed_release != NULL) {
-        changed.version = bytes_of_string(unnamed_release);
-    }
-    return __real_level_encode(&changed, out);
-}
-
-/* As a voter, it would take the quorum of the two servers with it. */
-static void a_server_that_records_an_old_release_never_votes(void **cmocka_state)
-{
-    AUTO(rig_answer_deinit) struct rig_answer put;
-    char token[TOKEN_TEXT_MAX + 1];
-
-    (void)cmocka_state;
-    server_rig_token(&rig, 0, token, sizeof token);
-    unnamed_release = "0.9.0";
-    server_rig_start(&rig, 1, token);
-    server_rig_run_until(&rig, &rig.places[1].stopped, 1);
-    unnamed_release = NULL;
-    server_destroy(&rig.places[1].server);
-    assert_non_null(strstr(rig.places[1].error.text, "server 2 last ran 0.9.0"));
-    server_rig_put(&rig, rig.client, "a", &put);
-    server_rig_await(&rig, &put);
-    assert_int_equal(put.result, ERR_OK);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -307,8 +268,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_was_never_let_in_cannot_enter, setup_one, teardown),
         cmocka_unit_test_setup_teardown(
             a_voter_enters_at_its_own_address_only, setup_one, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_server_that_records_an_old_release_never_votes, setup_one, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,10 +2,8 @@
 #include "server/port_guard.h"
 
 #include "base/auto.h"
-#include "base/version_skew.h"
 #include "log/entry.h"
 #include "state/command.h"
-#include "state/level.h"
 #include "support/packed.h"
 #include "support/posix_world.h"
 #include "unit/unit.h"
@@ -86,57 +84,6 @@ TEST(a_removed_server_is_not_accepted_as_a_guest)
         state_machine_of(machine)->ops->apply(state_machine_of(machine), &entry), ERR_OK);
     assert_false(peers_is_welcome(peers, 2));
     assert_true(peers_is_welcome(peers, 3));
-    port_guard_deinit(&guard);
-    peers_destroy(&peers);
-    state_machine_destroy(&machine);
-    posix_world_deinit(&world);
-}
-
-static void record_version(struct state_machine *machine, uint64_t index, const char *version)
-{
-    AUTO(buffer_deinit) struct buffer record = {.size_max = 4096};
-    AUTO(buffer_deinit) struct buffer body = {.size_max = 4096};
-    struct operation operation = {.kind = OPERATION_PUT,
-        .key = object_key_of(LEVEL_GROUP, LEVEL_RESOURCE, "", "2"),
-        .uid = (const uint8_t *)"0123456789abcdef"};
-    struct machine_entry entry = {
-        .kind = COMMAND_OBJECTS, .operations = 1, .index = index, .revision = index};
-
-    assert_int_equal(
-        level_encode(&(struct level_record){bytes_of_string(version), LEVEL_OLDEST}, &record),
-        ERR_OK);
-    operation.payload = buffer_bytes(&record);
-    assert_int_equal(command_encode(&operation, 1, &body), ERR_OK);
-    entry.body = buffer_bytes(&body);
-    assert_int_equal(
-        state_machine_of(machine)->ops->apply(state_machine_of(machine), &entry), ERR_OK);
-}
-
-TEST(a_server_that_names_no_version_is_judged_by_its_current_record)
-{
-    const struct link_hello unnamed = {.server_id = 2, .is_unnamed = true};
-    const struct link_hello named = {.server_id = 2},
-                            joining = {.server_id = 3, .is_unnamed = true};
-    struct peers_options options = {.id = 1, .address = "192.0.2.1:1"};
-    struct state_machine *machine = NULL;
-    struct port_guard guard = {0};
-    struct peers *peers = NULL;
-    struct posix_world world;
-    struct error error = {0};
-
-    posix_world_init(&world);
-    assert_int_equal(state_machine_create(NULL, &machine), ERR_OK);
-    assert_int_equal(peers_create(world.env, &options, &peers), ERR_OK);
-    port_guard_init(&guard, machine, peers);
-    record_version(machine, 1, "0.9.0");
-    assert_false(peers_is_too_old(peers, &unnamed, &error));
-    port_guard_check_versions(&guard);
-    assert_true(peers_is_too_old(peers, &unnamed, &error));
-    assert_non_null(strstr(error.text, "server 2 last ran 0.9.0"));
-    assert_false(peers_is_too_old(peers, &named, &error));
-    assert_false(peers_is_too_old(peers, &joining, &error));
-    record_version(machine, 2, OLDEST_PEER);
-    assert_false(peers_is_too_old(peers, &unnamed, &error));
     port_guard_deinit(&guard);
     peers_destroy(&peers);
     state_machine_destroy(&machine);
