@@ -46,8 +46,8 @@ void map_free_all(struct map *map)
     map_deinit(map);
 }
 
-/* The slot of `key`, or the empty one where it would go. There always is an empty one: slots are
- * twice as many as places, and a hole keeps its slot until the map is rebuilt. */
+/* The slot of `key`, or else an empty one. There always is an empty one: slots are twice as many as
+ * places, and each place has at most one slot. */
 static uint32_t *find_slot(const struct map *map, struct bytes key, uint64_t hash)
 {
     uint32_t mask = 2 * map->capacity - 1;
@@ -66,6 +66,19 @@ static uint32_t *find_slot(const struct map *map, struct bytes key, uint64_t has
         }
         at = (at + 1) & mask;
     }
+}
+
+/* Where a key that is not in the map goes. It takes over the slot of a hole, so that a key which is
+ * removed and set again and again does not lengthen its own probe sequence. */
+static uint32_t *find_free_slot(const struct map *map, uint64_t hash)
+{
+    uint32_t mask = 2 * map->capacity - 1;
+    uint32_t at = (uint32_t)hash & mask;
+
+    while (map->slots[at] != 0 && map->entries[map->slots[at] - 1].value != NULL) {
+        at = (at + 1) & mask;
+    }
+    return &map->slots[at];
 }
 
 static struct map_entry *find_entry(const struct map *map, struct bytes key)
@@ -106,7 +119,7 @@ static enum err rebuild(struct map *map, uint32_t capacity)
 
         if (entry->value != NULL) {
             next.entries[next.used++] = *entry;
-            *find_slot(&next, entry->key, entry->hash) = next.used;
+            *find_free_slot(&next, entry->hash) = next.used;
         }
     }
     free(map->entries);
@@ -153,7 +166,7 @@ enum err map_set(struct map *map, struct bytes key, void *value)
     }
     hash = siphash(map->seed, key);
     map->entries[map->used++] = (struct map_entry){.key = key, .value = value, .hash = hash};
-    *find_slot(map, key, hash) = map->used;
+    *find_free_slot(map, hash) = map->used;
     map->count++;
     return ERR_OK;
 }

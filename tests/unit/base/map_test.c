@@ -176,6 +176,30 @@ static void a_failed_allocation_leaves_the_map_as_it_was(void **cmocka_state)
     }
 }
 
+static void setting_a_removed_key_again_takes_no_further_slot(void **cmocka_state)
+{
+    enum { KEPT = 1100, ROUNDS = 900 }; /* Their sum needs no rebuild. */
+    AUTO(map_deinit) struct map map;
+    uint32_t slots_used = 0;
+
+    (void)cmocka_state;
+    map_init(&map, seed, COUNT);
+    for (int i = 0; i < KEPT; i++) {
+        assert_int_equal(map_set(&map, key_of(i), keys[i]), ERR_OK);
+    }
+    for (int i = 0; i < ROUNDS; i++) {
+        assert_ptr_equal(map_remove(&map, key_of(i % 3)), keys[i % 3]);
+        assert_int_equal(map_set(&map, key_of(i % 3), keys[i % 3]), ERR_OK);
+    }
+    for (uint32_t i = 0; i < 2 * map.capacity; i++) {
+        slots_used += map.slots[i] != 0;
+    }
+    assert_int_equal(slots_used, KEPT);
+    for (int i = 0; i < KEPT; i++) {
+        assert_ptr_equal(map_get(&map, key_of(i)), keys[i]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +207,7 @@ int main(void)
         cmocka_unit_test(a_second_value_keeps_the_place_of_the_first),
         cmocka_unit_test(a_full_map_refuses_new_keys_only),
         cmocka_unit_test(a_sliding_window_does_not_grow),
+        cmocka_unit_test(setting_a_removed_key_again_takes_no_further_slot),
         cmocka_unit_test(entries_may_be_removed_during_a_walk),
         cmocka_unit_test(the_order_does_not_depend_on_the_seed),
         cmocka_unit_test(a_failed_allocation_leaves_the_map_as_it_was),
