@@ -4,9 +4,11 @@
 
     stores.py RECKON tests/golden/stores/level-N-VERSION.tar.xz
     stores.py RECKON tests/golden/clusters/level-N-VERSION.tar.xz
+    stores.py RECKON tests/golden/backups/level-N-VERSION.tar.xz
 
 A store has one server, and a cluster three, of which the last lacks the newest entries. The servers
-are killed, so the last entries are only in their journals.
+are killed, so the last entries are only in their journals. A file in backups has a continuous
+backup, a read-only copy of that, and their keys.
 """
 
 import dataclasses
@@ -22,6 +24,7 @@ from tests.aged import archive_file, steps
 from tests.aged.cluster import SERVERS
 from tests.aged.record import LOG, Record
 from tests.e2e import server_group
+from tests.e2e.backup_history_test import wait_until_shipped
 from tests.support import https
 from tests.support.polling import wait_for
 
@@ -101,24 +104,40 @@ def write_history(group, client):
     return record
 
 
+def write_copy(group):
+    """Return the names of the files in the group's folder."""
+    wait_until_shipped(group, 1)
+    for name, words in ("backup.key", ("backup", "key")), ("cluster.pub", ("log", "key")):
+        Path(group.folder, name).write_text(group.run(1, *words).stdout)
+    subprocess.run([group.reckon, "copy", "create", "backup", "--backup-key", "backup.key",
+                    "--data", "copy"], cwd=group.folder, check=True)
+    return ["backup", "backup.key", "cluster.pub", "copy"]
+
+
 def main():
     reckon, target = sys.argv[1], Path(sys.argv[2])
     numbers = range(1, 1 + (SERVERS if target.parent.name == "clusters" else 1))
+    has_backup = target.parent.name == "backups"
     server_group.enter()
     with tempfile.TemporaryDirectory() as folder, server_group.Group(
             reckon, folder, "--journal-size", "32") as group:
         for number in numbers:
             join = ["--join", group.run(1, "member", "add").stdout.strip()] if number > 1 else []
             # Early releases have no default for --api.
-            group.start(number, "--api", group.ip(number) + ":6443", *join)
+            group.start(number, "--api", group.ip(number) + ":6443", *join,
+                        *["--backup-to", folder + "/backup"] * has_backup)
             wait_for("server %d votes" % number, lambda voters=number: group.run(
                 1, "member", "list").stdout.count("voter") == voters)
         group.tls = https.admin_context(group.data(1))
         with group.connect() as client:
             record = write_history(group, client)
+        if has_backup:
+            top, members = folder, write_copy(group)
+        elif len(numbers) > 1:
+            top, members = folder, ["%d/data" % number for number in numbers]
+        else:
+            top, members = folder + "/1", ["data"]
         group.kill(*group.processes)
-        top, members = ((folder, ["%d/data" % number for number in numbers]) if len(numbers) > 1
-                        else (folder + "/1", ["data"]))
         Path(top, "record.json").write_text(json.dumps(dataclasses.asdict(record)))
         subprocess.run(["tar", "-cJf", target, "-C", top, *members, "record.json"], check=True)
 

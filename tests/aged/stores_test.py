@@ -1,7 +1,8 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
 """A server starts on each golden store and backup, accepts writes, and has the recorded past. So do
-the three servers of each golden cluster, which are upgraded together.
+the three servers of each golden cluster, which are upgraded together. A golden copy verifies, and
+has the recorded past of the ConfigMaps.
 
     stores_test.py RECKON
 """
@@ -10,14 +11,18 @@ import concurrent.futures
 import contextlib
 import json
 import random
+import subprocess
 import sys
 import tempfile
+from pathlib import Path
 
 from tests.aged import stores
 from tests.aged.cluster import Cluster, eventually, fetch
+from tests.aged.record import Record
 from tests.aged.steps import Run
 from tests.e2e import server_group
 from tests.e2e.server_group import expect
+from tests.support import daemon, https
 from tests.support.polling import wait_for
 
 FIRST_LEVEL_WITH_CHARGES = 13
@@ -76,16 +81,45 @@ def check_cluster(cluster, path):
     Run(cluster, record, random.Random(0)).check()
 
 
+def check_copy(reckon, folder, record):
+    copy, kubeconfig = folder / "copy", folder / "kubeconfig"
+    subprocess.run([reckon, "copy", "verify", copy, "--key", folder / "cluster.pub"], check=True)
+    process = daemon.start([reckon, "copy", "serve", copy, "--kubeconfig", kubeconfig],
+                           str(folder / "copy.log"), ready="^serving at ")
+    try:
+        with https.Client(7443, https.Kubeconfig(kubeconfig).context()) as client:
+            for revision, *_ in record.writes:
+                record.check_state(client, "configmaps", revision)
+    finally:
+        process.terminate()
+    expect(process.wait() == 0, "the copy's server stops cleanly")
+
+
+def check_backup(cluster, path):
+    folder = Path(cluster.folder, "golden")
+    folder.mkdir()
+    subprocess.run(["tar", "-xf", path, "-C", folder], check=True)
+    record = Record(**json.loads((folder / "record.json").read_text()))
+    check_copy(cluster.reckon, folder, record)
+    number = cluster.new_machine()
+    cluster.command(number, "restore", folder / "backup", "--backup-key", folder / "backup.key",
+                    "--advertise", cluster.address(number))
+    cluster.start(number)
+    cluster.renew_credentials()
+    Run(cluster, record, random.Random(0)).check()
+
+
 def main():
     server_group.enter()
     for name in stores.NAMES:
         with new_cluster(name) as cluster:
             check_store(cluster, name)
-    paths = sorted(stores.GOLDEN.glob("clusters/*"))
-    expect(paths, "there is a golden cluster")
-    for path in paths:
-        with new_cluster("the cluster " + path.name) as cluster:
-            check_cluster(cluster, path)
+    for folder, check in ("clusters", check_cluster), ("backups", check_backup):
+        paths = sorted(stores.GOLDEN.glob(folder + "/*"))
+        expect(paths, "there are golden " + folder)
+        for path in paths:
+            with new_cluster("%s/%s" % (folder, path.name)) as cluster:
+                check(cluster, path)
 
 
 if __name__ == "__main__":
