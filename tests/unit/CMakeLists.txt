@@ -27,13 +27,14 @@ string(JOIN "|" separate ${counting} "/(unpack_linux|dns_holder_linux|up_host_li
     "^(security/jwt_faults|agent/network/conntrack_linux|agent/volumes/volume_disk_linux_race)$"
     "^(agent/runtime/watch_linux|agent/shutdown/node_shutdown|base/compression|log/desk)$"
     "^agent/network/bridge_linux_port$"
-    "^server/(history/snapshot_writer_host|repair/backup_rebuilder)$")
+    "^server/(history/(log_indexer|snapshot_writer)_host|repair/backup_rebuilder)$")
 # The functions that such a test replaces with WRAP().
 set(wraps_agent/network/bridge_linux_port rtnetlink_set_filter)
 set(wraps_api/history/exchange_rollback_growth rollback_plan rollback_plan_id secret_open)
 set(wraps_controllers/roster_growth
     object_map_get object_map_next object_doc_of reactor_touch reconcile_run)
 set(wraps_log/desk hello_encode)
+set(wraps_server/history/log_indexer_host past_host_submit log_indexer_draft log_indexer_store)
 set(wraps_server/history/snapshot_writer_host
     past_host_tick snapshot_redactor_draft snapshot_writer_fill)
 set(wraps_server/repair/backup_rebuilder backup_shipper_timeline replica_is_alone

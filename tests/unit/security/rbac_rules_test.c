@@ -10,7 +10,7 @@
 #include "unit/unit.h"
 
 #define PODS "{verbs: [get], apiGroups: [''], resources: [pods]"
-#define GET(resources) "{verbs: [get], apiGroups: [''], resources: ['" resources "']}"
+#define READ(resources) "{verbs: [get], apiGroups: [''], resources: ['" resources "']}"
 #define PATH(path) "{verbs: [get], nonResourceURLs: ['" path "']}"
 #define AGGREGATES "aggregationRule: {clusterRoleSelectors: [{matchLabels: {part: x}}]}"
 
@@ -32,13 +32,13 @@ TEST(a_rule_matches_only_what_it_names)
         const char *rule, *action;
         bool is_allowed;
     } cases[] = {
-        {GET("pods/log"), "resource: pods, subresource: log", true},
-        {GET("*/log"), "resource: pods, subresource: log", true},
-        {GET("*/log"), "resource: pods", false},
-        {GET("pods/logs"), "resource: pods, subresource: log", false},
-        {GET("pods-log"), "resource: pods, subresource: log", false},
-        {GET("jobs/log"), "resource: pods, subresource: log", false},
-        {GET("pods/status"), "resource: pods, subresource: attach", false},
+        {READ("pods/log"), "resource: pods, subresource: log", true},
+        {READ("*/log"), "resource: pods, subresource: log", true},
+        {READ("*/log"), "resource: pods", false},
+        {READ("pods/logs"), "resource: pods, subresource: log", false},
+        {READ("pods-log"), "resource: pods, subresource: log", false},
+        {READ("jobs/log"), "resource: pods, subresource: log", false},
+        {READ("pods/status"), "resource: pods, subresource: attach", false},
         {PODS ", resourceNames: [a]}", "resource: pods, name: a", true},
         {PODS ", resourceNames: ['*']}", "resource: pods, name: a", false},
         {PATH("/at*"), "path: /at/1", true},
@@ -66,10 +66,10 @@ TEST(a_held_rule_covers_only_narrower_rules)
         {PODS ", resourceNames: [a]}", PODS ", resourceNames: [a]}", true},
         {PODS ", resourceNames: [a]}", PODS ", resourceNames: [b]}", false},
         {PODS ", resourceNames: ['']}", PODS "}", false},
-        {GET("pods"), GET("pods/"), false},
-        {GET("*/log"), GET("pods/log"), true},
+        {READ("pods"), READ("pods/"), false},
+        {READ("*/log"), READ("pods/log"), true},
         {PATH("/at/*"), PATH("/at/1"), true},
-        {GET("*"), PATH("/at/1"), false},
+        {READ("*"), PATH("/at/1"), false},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -123,7 +123,7 @@ TEST(every_binding_and_group_counts_within_its_scope)
 {
     AUTO(rbac_destroy) struct rbac *rbac = rbac_create();
 
-    add_role(rbac, "", "metadata: {name: r}, rules: [" GET("pods") ", " PATH("/metrics") "]");
+    add_role(rbac, "", "metadata: {name: r}, rules: [" READ("pods") ", " PATH("/metrics") "]");
     add_binding(rbac, "a", "kind: ClusterRole, name: r", "kind: Group, name: staff");
     add_binding(rbac, "b", "kind: ClusterRole, name: r", "kind: Group, name: staff");
     add_binding(rbac, "a", "kind: ClusterRole, name: r", "kind: Robot, name: bot");
@@ -142,8 +142,8 @@ TEST(namespaced_roles_take_no_part_in_aggregation)
 
     add_role(rbac, "", "metadata: {name: sum}, " AGGREGATES);
     add_role(rbac, "a", "metadata: {name: sum}, " AGGREGATES);
-    add_role(rbac, "", "metadata: {name: p, labels: {part: x}}, rules: [" GET("pods") "]");
-    add_role(rbac, "a", "metadata: {name: s, labels: {part: x}}, rules: [" GET("secrets") "]");
+    add_role(rbac, "", "metadata: {name: p, labels: {part: x}}, rules: [" READ("pods") "]");
+    add_role(rbac, "a", "metadata: {name: s, labels: {part: x}}, rules: [" READ("secrets") "]");
     add_binding(rbac, "", "kind: ClusterRole, name: sum", "kind: User, name: ann");
     add_binding(rbac, "a", "kind: Role, name: sum", "kind: User, name: bob");
     assert_int_equal(rbac_seal(rbac), ERR_OK);
@@ -177,7 +177,7 @@ TEST(a_failed_allocation_never_drops_a_binding)
         AUTO(rbac_destroy) struct rbac *rbac = rbac_create();
         enum err err;
 
-        add_role(rbac, "", "metadata: {name: r}, rules: [" GET("pods") "]");
+        add_role(rbac, "", "metadata: {name: r}, rules: [" READ("pods") "]");
         add_binding(rbac, "", "kind: ClusterRole, name: r", subject);
         alloc_fault_after(count);
         err = rbac_seal(rbac);
@@ -190,7 +190,7 @@ TEST(a_binding_to_an_overlong_role_name_affects_no_other)
 {
     AUTO(rbac_destroy) struct rbac *rbac = rbac_create();
 
-    add_role(rbac, "", "metadata: {name: r}, rules: [" GET("pods") "]");
+    add_role(rbac, "", "metadata: {name: r}, rules: [" READ("pods") "]");
     add_binding(rbac, "", "kind: ClusterRole, name: r", "kind: User, name: ann");
     add_binding(rbac, "a",
         (const char *)text_format(yaml_doc_arena(), "kind: Role, name: r%05000d", 0).base,

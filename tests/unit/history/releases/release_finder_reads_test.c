@@ -138,5 +138,5 @@ RIG_TEST(the_raft_snapshot_is_not_loaded_for_each_release_or_service)
         }
     }
     assert_int_equal(ask(NULL, ""), 5 * RELEASES);
-    assert_in_range(image_loads, 0, 2);
+    assert_in_range(image_loads, 1, 2);
 }
