@@ -154,7 +154,8 @@ add_test(NAME tools/mutation COMMAND ${Python3_EXECUTABLE}
     ${PROJECT_SOURCE_DIR}/tests/tools/mutation_test.py ${CMAKE_C_COMPILER})
 set_tests_properties(tools/mutation PROPERTIES SKIP_RETURN_CODE 77 ${computes})
 
-# ./check compiles this program itself, before any preset is configured.
+# ./check compiles these programs itself, before any preset is configured.
+add_executable(check_reference ${PROJECT_SOURCE_DIR}/tools/check/reference.c)
 add_executable(check_measure ${PROJECT_SOURCE_DIR}/tools/check/measure.c)
 add_test(NAME tools/measure COMMAND ${Python3_EXECUTABLE}
     ${PROJECT_SOURCE_DIR}/tests/tools/measure_test.py $<TARGET_FILE:check_measure>)

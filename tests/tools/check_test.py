@@ -32,26 +32,27 @@ set_tests_properties(unit/words PROPERTIES LABELS "unit;e2e")
 add_test(NAME unit/any COMMAND sh -c [[eval "$SCRIPT"]])
 set_tests_properties(unit/any PROPERTIES SKIP_RETURN_CODE 77 LABELS quick)
 """
-TIERS = "".join("%s 100 100 budget\n" % tier for tier in ("always", "1", "2", "3")) + """
+# A run plans 80% of the budget, which leaves room for two of the process tests.
+TIERS = """budget 100 100
+reference 0.1
 always 1 1 build/dev
 always 1 1 build/release
 always 1 1 @unit
 always 0 0 @seed
 always 1 1 unit/any
 always 1 1 e2e/core
-1 1 1 build/clang
-1 9 9 e2e/a
-1 9 9 e2e/b
-1 9 9 e2e/c
-1 9 9 e2e/d
-2 1 1 build/tsan
-2 1 1 e2e/e
-2 1 1 e2e/f
-3 1 1 e2e/g
-3 1 1 e2e/h
-3 1 1 e2e/dns_cache
-3 1 1 e2e/asan
+auto 1 1 build/clang
+auto 1 1 build/tsan
+""" + "".join("auto 30 30 e2e/%s\n" % name for name in [*"abcdefgh", "dns_cache", "asan"])
+AREAS = """# The first area that matches counts.
+agent/dns/*
+    e2e/dns_*
+
+agent/* base/*
+    e2e/h e2e/g
+    e2e/f
 """
+ALWAYS = {"unit/words", "unit/any", "e2e/core"}
 # One target of each kind for --search. The first two tests differ only in their seeds.
 SEEDED_TESTS = r"""
 foreach(first 1 51)
@@ -76,7 +77,8 @@ SEEDED_FILES = {
     "tests/pods_test.py": '# add_argument("--seed")\necho pods $(cat $1) $2 $3 >>$OUT; false\n',
     "tests/failed_seeds.txt": "# The leader\u2019s lease \u2013 fixed.\n"}
 FILES = {
-    "tests/tiers.txt": TIERS,
+    "tests/tiers.txt": TIERS, "tests/areas.txt": AREAS,
+    "src/agent/dns/a.c": "", "src/base/a.c": "",
     "CMakeLists.txt": PROJECT, "tests/CMakeLists.txt": TESTS, ".gitignore": "/build/\n",
     "CMakePresets.json": json.dumps({"version": 4, "configurePresets": [
         {"name": name, "generator": "Ninja", "binaryDir": "build/" + name,
@@ -112,9 +114,10 @@ class Check(unittest.TestCase):
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout
 
-    def commit(self) -> None:
-        self.shell("git init -q; git add .; "
-                   "git -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m A")
+    def commit(self, hour: int = 0) -> None:
+        self.shell("git init -q; git add .; GIT_COMMITTER_DATE='%d +0000' git -c user.name=a "
+                   "-c user.email=a@example.com commit -q --allow-empty -m A"
+                   % (1800000000 + 3600 * hour))
 
     def log(self) -> str:
         return (self.root / "build/check.log").read_text("utf-8")
@@ -180,33 +183,67 @@ class Check(unittest.TestCase):
         return {path.parent.name for path in self.root.glob("build/*/reckon")}
 
     def test_a_tier_runs_and_builds_only_its_part_and_names_the_rest(self) -> None:
-        output = self.shell("./check --tiers always,2")
-        self.assertEqual(self.ran(), {"unit/words", "unit/any", "e2e/core", "e2e/e", "e2e/f"})
-        self.assertEqual(self.built(), {"dev", "release", "tsan"})
-        self.assertIn("Left out tier 1, with 4 tests: the clang build, e2e 4.\n", output)
+        self.write("tests/CMakeLists.txt", TESTS + """
+            add_test(NAME z COMMAND true ${PROJECT_SOURCE_DIR}/build/tsan/reckon)""")
+        self.write("tests/tiers.txt", TIERS + "auto 30 30 z\n")
+        output = self.shell("./check --tiers always,auto")
+        self.assertEqual(self.ran(), ALWAYS | {"e2e/a", "e2e/asan"})
+        self.assertEqual(self.built(), {"dev", "release"})
+        self.assertIn("Left out 9 tests: e2e 8, z 1.\n", output)
         self.shell(re.search("To run the rest: (.*)", output)[1])
-        self.assertEqual(self.ran(), {"e2e/" + name for name in [*"abcdgh", "dns_cache", "asan"]})
-        self.assertIn("clang", self.built())
-        self.assertNotIn("Left out", self.shell("./check --tiers always,1,2,3"))
+        self.assertEqual(self.ran(), {"z", *("e2e/" + name for name in [*"bcdefgh", "dns_cache"])})
+        self.assertIn("tsan", self.built())
+        self.assertNotIn("Left out", self.shell("./check --tiers always,auto,rest"))
 
-    def test_the_commit_chooses_the_shard(self) -> None:
+    def test_the_gate_gives_each_changed_area_its_most_important_test(self) -> None:
         self.write(".ci/run", (TOP / ".ci/run").read_text())
         self.commit()
-        shard = int(self.shell("git rev-parse HEAD")[:7], 16) % 3 + 1
-        for seed in 1, 2:
-            self.assertIn("tiers always,%d\n" % shard, self.shell("RECKON_SEED=%d .ci/run" % seed))
-            self.assertIn("e2e/" + " aeg"[shard], self.ran())
+        self.write("src/base/a.c", "changed")
+        self.commit(hour=1)
+        self.assertIn("the budget has no room: e2e/f\n", self.shell(".ci/run"))
+        self.assertEqual(self.ran(), ALWAYS | {"e2e/h", "e2e/g"})
+        self.write("src/agent/dns/a.c", "changed")
+        self.commit(hour=2)
+        self.shell(".ci/run")
+        self.assertEqual(self.ran(), ALWAYS | {"e2e/h", "e2e/dns_cache"})
+        self.write("tests/e2e/d_test.py", "# Changed.\n")
+        self.write("tests/e2e/e_test.py", "# Changed.\n")
+        self.commit(hour=15)
+        self.shell(".ci/run")
+        self.assertEqual(self.ran(), ALWAYS | {"e2e/d", "e2e/e"})
+        self.shell("./check --tiers auto --base HEAD~2")
+        self.assertEqual(self.ran(), {"e2e/dns_cache", "e2e/d"})
+
+    def test_the_rotation_reaches_every_test(self) -> None:
+        seen: Set[str] = set()
+        for day in range(8):
+            self.commit(hour=24 * day)
+            seen |= {*re.findall(r"#\d+: (\S+)", self.shell("./check --tiers auto -N"))}
+        self.assertEqual(seen, {"e2e/" + name for name in [*"abcdefgh", "dns_cache", "asan"]})
+
+    def test_the_budget_judges_measured_time_relative_to_the_reference_work(self) -> None:
+        """The recorded costs are tiny. The test does the reference work ten times."""
+        line = "SCRIPT='for _ in $(seq 10); do ../../check/reference; done' ./check --tiers "
+        rows = re.sub(r"(?m)^(always|auto) \d+", r"\1 0", TIERS).partition("reference 0.1")[2]
+        self.write("tests/tiers.txt", "budget 1000 100\nreference 1" + rows)
+        self.assertIn("of the budget's 1000 CPU seconds", self.shell(line + "always"))
+        self.write("tests/tiers.txt", "budget 1000 100\nreference 1000" + rows)
+        output = self.shell(line + "always", 1)
+        self.assertIn("FAILED: the tests are over the budget", output)
+        self.assertTrue(output.endswith("\n3 passed, 0 failed, 0 skipped\n"), output)
+        self.shell(line + "always,rest")
+        self.shell("tools/check/tiers.py build record", 1)
+        cost = re.search(r"(?m)^always +(\S+) .* unit/any$",
+                         (self.root / "tests/tiers.txt").read_text())
+        self.assertGreater(float(cost[1]), 1000)
 
     def test_a_test_without_a_tier_runs_until_it_gets_one(self) -> None:
-        self.write("tests/tiers.txt", TIERS.replace("1 9 9 e2e/a\n", ""))
+        self.write("tests/tiers.txt", TIERS.replace("auto 30 30 e2e/a\n", ""))
         self.shell("./check --tiers always")
         self.assertIn("e2e/a", self.ran())
         self.assertIn("e2e/a is in no tier", self.shell("tools/check/tiers.py build verify", 1))
-        self.assertIn("e2e/a is new in tier 2", self.shell("tools/check/tiers.py build record"))
-        self.shell("tools/check/tiers.py build balance")
-        rows = (self.root / "tests/tiers.txt").read_text()
-        self.assertEqual(len(set(re.findall(r"(?m)^(\d) +9.0 ", rows))), 3, rows)
-        self.assertRegex(rows, r"(?m)^1 .* build/clang$")
+        self.assertIn("e2e/a is new in the tier auto",
+                      self.shell("tools/check/tiers.py build record"))
 
     def test_only_passed_tests_of_ordinary_runs_are_recorded(self) -> None:
         for line in ("SCRIPT=false ./check -R any", "SCRIPT='exit 77' ./check -R any", "./check",
@@ -221,18 +258,25 @@ class Check(unittest.TestCase):
             set_tests_properties(old PROPERTIES FIXTURES_SETUP old)
             set_tests_properties(e2e/f PROPERTIES FIXTURES_REQUIRED old)""")
         self.shell("./check -N -R e2e/a")
+        files = {"tests/tiers.txt": TIERS + "auto 40 1 old\n", "tests/areas.txt": AREAS}
         for right, wrong, message in (
-                ("1 9 9 e2e/a", "1 99 9 e2e/a", "tier 1 costs 127 CPU"),
-                ("1 9 9 e2e/a", "1 9 99 e2e/a", "and 127 wall seconds, but its budget"),
-                ("always 1 1 e2e/core", "3 1 1 e2e/core", "e2e/core has the label core"),
-                ("2 1 1 old", "3 1 1 old", "old needs build/tsan, so it belongs to shard 2"),
-                ("2 1 1 e2e/f", "3 1 1 e2e/f", "e2e/f needs old, so it belongs to shard 2"),
-                ("1 1 1 build/clang", "", "build/clang is in no tier"),
-                ("e2e/h", "e2e/h\n3 1 1 e2e/gone", "e2e/gone names no test"),
-                ("e2e/h", "e2e/h\n1 1 1 e2e/h", "e2e/h is listed twice"),
-                ("3 1 1 e2e/h", "4 1 1 e2e/h", "is not a row"), ("3 1 1 e2e/h", "3", "not a row"),
-                ("3 100 100 budget", "", "needs a budget")):
-            self.write("tests/tiers.txt", (TIERS + "2 1 1 old\n").replace(right, wrong))
+                ("always 1 1 e2e/core", "always 77 1 e2e/core", "always is over the budget"),
+                ("always 1 1 e2e/core", "always 1 77 e2e/core", "always is over the budget"),
+                ("always 1 1 e2e/core", "auto 1 1 e2e/core", "e2e/core has the label core"),
+                ("auto 1 1 build/tsan", "auto 40 1 build/tsan", "old would never run"),
+                ("auto 30 30 e2e/f", "auto 40 30 e2e/f", "e2e/f would never run"),
+                ("auto 1 1 build/clang", "", "build/clang is in no tier"),
+                ("30 e2e/h", "30 e2e/h\nauto 1 1 e2e/gone", "e2e/gone names no test"),
+                ("30 e2e/h", "30 e2e/h\nauto 1 1 e2e/h", "e2e/h is listed twice"),
+                ("auto 30 30 e2e/h", "4 1 1 e2e/h", "is not a row"),
+                ("auto 30 30 e2e/h", "auto", "is not a row"),
+                ("budget 100 100", "", 'needs "budget'), ("reference 0.1", "", 'needs "budget'),
+                (" base/*", "", "src/base/a.c has no tests"),
+                ("    e2e/dns_*", "", "src/agent/dns/a.c has no tests"),
+                ("base/*", "base/* gone/*", "gone/* matches no file"),
+                ("e2e/dns_*", "e2e/gone_*", "e2e/gone_* matches no test")):
+            for name, text in files.items():
+                self.write(name, text.replace(right, wrong))
             self.assertIn(message, self.shell("tools/check/tiers.py build verify", 1))
 
     def search(self, line: str, code: int = 0, timeout_s: int = 900) -> str:
@@ -283,8 +327,8 @@ class Check(unittest.TestCase):
         self.assertTrue((self.root / "out.done").exists())
 
     def test_options_that_exclude_each_other_are_refused(self) -> None:
-        for words in ("--tiers 4", "--tiers", "--tiers always,", "--search 0", "--search x",
-                      *("--tiers 1 " + one for one in (
+        for words in ("--tiers 1", "--tiers", "--tiers always,", "--search 0", "--search x",
+                      *("--tiers auto " + one for one in (
                           "--full", "--long", "--quick", "--stress", "--search 1", "-R a", "-E a",
                           "-LE a", "--tests-regex=a")),
                       *("--search 1 " + one for one in (
@@ -302,12 +346,12 @@ class Check(unittest.TestCase):
                             ("tests/unit/unit/words_test.c", "unit/words"),
                             ("tests/unit/other_test.c", ""),
                             ("src/agent/dns/a.c", "e2e/core e2e/dns_cache"),
-                            ("src/base/a.c", "e2e/core")):
+                            ("src/base/a.c", "e2e/core e2e/f e2e/g e2e/h")):
             self.write(name, "# Changed.\n")
             self.assertEqual(self.shell("tools/check/touched.py build HEAD").split(), tests.split())
             self.commit()
-        output = self.shell("./check --stress --base HEAD~2")
-        self.assertTrue(output.endswith("\n2 passed, 0 failed, 0 skipped\n"), output)
+        output = self.shell("./check --stress --base HEAD~")
+        self.assertTrue(output.endswith("\n4 passed, 0 failed, 0 skipped\n"), output)
         self.assertEqual(self.log().count("core got dev"), 10)
         output = self.shell("SCRIPT='mkdir once' ./check --stress -R unit/any", 8)
         self.assertTrue(output.endswith("\n0 passed, 1 failed, 0 skipped\n"), output)

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The manual lists each set of public test data, and ../shared has all of them or does not exist.
 
-The tests that use a set may be in a shard that does not run, so this one always does.
+The tests that use a set may be left out of the gate, so this one always runs.
 """
 
 import pathlib

@@ -3,7 +3,7 @@
 """Reads the output of `ctest --verbose`, and shows progress, failures and times.
 
 The output of all tests goes to BUILD/check.log. Exits 1 if a test failed or did not end, and if CI
-is set, also if one was skipped.
+is set, also if one was skipped. With --budget, it also exits 1 if the tests took too long.
 """
 
 import argparse
@@ -15,6 +15,7 @@ import sys
 import time
 from typing import Dict, List, TextIO
 
+import budget
 import costs
 import skips
 from ctest_output import Parser, Result
@@ -112,6 +113,10 @@ class Report:
             for result in self.failures:
                 self.show_failure(result, LINES_AT_THE_END)
         has_skips = self.show_skips()
+        is_in_budget = True
+        if self.options.budget and is_complete:
+            is_in_budget, lines = budget.judge(self.options.build)
+            self.say(*lines)
         statuses = list(self.statuses.values())
         passed, skipped = statuses.count("Passed"), statuses.count("Skipped")
         failed = len(statuses) - passed - skipped
@@ -119,7 +124,8 @@ class Report:
                  "check: took %d s; the output of all tests is in build/check.log" % (
                      self.options.elapsed + time.monotonic() - self.started),
                  "%d passed, %d failed, %d skipped" % (passed, failed, skipped))
-        return is_complete and not failed and not (has_skips and os.environ.get("CI"))
+        return (is_complete and is_in_budget and not failed and
+                not (has_skips and os.environ.get("CI")))
 
 
 def main() -> int:
@@ -130,6 +136,8 @@ def main() -> int:
     parser.add_argument("--note", action="append", default=[], help="a line for the summary")
     parser.add_argument("--recordable", action="store_true",
                         help="list the tests that have passed, for tiers.py record")
+    parser.add_argument("--budget", action="store_true",
+                        help="fail if the tests took more CPU time than tests/tiers.txt allows")
     parser.add_argument("--verbose", action="store_true", help="also show all of ctest's output")
     options = parser.parse_args()
     # A test may print anything, whatever the locale is.

@@ -8,9 +8,7 @@ from typing import Dict, List, Optional
 import listing
 
 PATH = "tests/tiers.txt"
-ALWAYS = "always"
-SHARDS = ("1", "2", "3")
-TIERS = (ALWAYS, *SHARDS)
+ALWAYS, AUTO, BUDGET, REFERENCE = "always", "auto", "budget", "reference"
 
 
 @dataclasses.dataclass
@@ -26,8 +24,8 @@ class Table:
     def __init__(self, root: pathlib.Path) -> None:
         self.path = root / PATH
         self.comments: List[str] = []
-        self.budgets: Dict[str, Row] = {}
         self.rows: Dict[str, Row] = {}
+        self.settings: Dict[str, List[float]] = {}
         for number, line in enumerate(self.path.read_text("utf-8").splitlines(), 1):
             if line.startswith("#"):
                 self.comments.append(line)
@@ -36,16 +34,23 @@ class Table:
                     self.add(*line.split())
                 except (TypeError, ValueError) as error:
                     raise SystemExit("check: %s:%d is not a row: %s" % (PATH, number, error))
-        if set(self.budgets) != set(TIERS):
-            raise SystemExit("check: %s needs a budget for each tier" % PATH)
+        try:
+            cpu, wall = self.settings[BUDGET]
+            self.reference, = self.settings[REFERENCE]
+        except (KeyError, ValueError):
+            raise SystemExit("check: %s needs \"budget CPU WALL\" and \"reference CPU\"" % PATH)
+        self.budget = Row(BUDGET, cpu, wall)
 
-    def add(self, tier: str, cpu: str, wall: str, name: str) -> None:
-        if tier not in TIERS:
-            raise ValueError("the tiers are " + ", ".join(TIERS))
-        rows, key = (self.budgets, tier) if name == "budget" else (self.rows, name)
-        if key in rows:
+    def add(self, tier: str, *words: str) -> None:
+        if tier in (BUDGET, REFERENCE):
+            self.settings[tier] = [float(word) for word in words]
+            return
+        cpu, wall, name = words
+        if tier not in (ALWAYS, AUTO):
+            raise ValueError("the tiers are always and auto")
+        if name in self.rows:
             raise ValueError(name + " is listed twice")
-        rows[key] = Row(tier, float(cpu), float(wall))
+        self.rows[name] = Row(tier, float(cpu), float(wall))
 
     def row_name(self, test: listing.Test) -> Optional[str]:
         names = [test.name, *("@" + label for label in test.labels)]
@@ -56,15 +61,10 @@ class Table:
         name = self.row_name(test)
         return self.rows[name].tier if name else ALWAYS
 
-    def total(self, tier: str) -> Row:
-        rows = [row for row in self.rows.values() if row.tier == tier]
-        return Row(tier, sum(row.cpu for row in rows), sum(row.wall for row in rows))
-
     def write(self) -> None:
-        lines = list(self.comments)
-        for tier in TIERS:
-            rows = [("budget", self.budgets[tier]),
-                    *(item for item in sorted(self.rows.items()) if item[1].tier == tier)]
+        lines = [*self.comments, "", "%s %g %g" % (BUDGET, self.budget.cpu, self.budget.wall),
+                 "%s %g" % (REFERENCE, self.reference)]
+        for tier in ALWAYS, AUTO:
             lines += ["", *("%-6s %7.1f %7.1f  %s" % (tier, row.cpu, row.wall, name)
-                            for name, row in rows)]
+                            for name, row in sorted(self.rows.items()) if row.tier == tier)]
         self.path.write_text("\n".join(lines) + "\n", "utf-8")

@@ -7,14 +7,34 @@ BASE is the upstream branch by default. docs/internals/testing.md has the rules.
 """
 
 import ast
+import collections
 import functools
 import pathlib
-import re
 import subprocess
 import sys
-from typing import Dict, List, Set
+from typing import Dict, List, Optional, Set
 
+import areas
 import listing
+
+RECENT_S = 12 * 60 * 60
+
+
+def commit_time(root: pathlib.Path) -> int:
+    """Of HEAD, in seconds since 1970. A source archive has no commit, and gets 0."""
+    if not (root / ".git").exists():
+        return 0
+    return int(subprocess.check_output(["git", "log", "-1", "--format=%ct"], cwd=root))
+
+
+def recent_base(root: pathlib.Path) -> Optional[str]:
+    """The commit before those of the last hours, or the first one. A clone does not know which of
+    its commits have been tested."""
+    if not (now := commit_time(root)):
+        return None
+    commits = [line.split() for line in subprocess.check_output(
+        ["git", "log", "--first-parent", "--format=%H %ct"], cwd=root, text=True).splitlines()]
+    return next((name for name, time in commits if int(time) < now - RECENT_S), commits[-1][0])
 
 
 def changed_files(root: pathlib.Path, base: str) -> List[pathlib.Path]:
@@ -58,29 +78,19 @@ def modules_of(root: pathlib.Path, script: pathlib.Path) -> Set[pathlib.Path]:
     return found
 
 
-def words_of(text: str) -> Set[str]:
-    """In the singular, so that the folder `volumes` matches a test about a `volume`."""
-    return {word.removesuffix("s") for word in re.split(r"[/_.-]", text)}
+class Change:
+    """Finds the tests that changed files touch."""
 
-
-class ProcessTests:
-    """The tests that take a reckon binary, and the unit tests `in_c` that start it themselves."""
-
-    def __init__(self, root: pathlib.Path, tests: List[listing.Test], in_c: Set[str]) -> None:
-        self.root = root
-        self.in_c = in_c
-        self.core = {test.name for test in tests if "core" in test.labels}
-        self.scripts = {test.name: test.script() or pathlib.Path(test.command[0]) for test in tests}
+    def __init__(self, build: pathlib.Path, tests: List[listing.Test]) -> None:
+        self.root = build.parent
+        self.names = [test.name for test in tests]
+        # The tests that take a reckon binary, and the unit tests that start it themselves.
+        self.scripts = {test.name: test.script() or pathlib.Path(test.command[0])
+                        for test in tests if test.runs_reckon(build, "dev", "release")}
+        self.in_c = {test.name for test in tests if {"unit", "e2e"} <= set(test.labels)}
         self.modules: Dict[str, Set[pathlib.Path]] = {
-            name: modules_of(root, script) if script.suffix == ".py" else {script}
+            name: modules_of(self.root, script) if script.suffix == ".py" else {script}
             for name, script in self.scripts.items()}
-
-    def touched_by_source(self, file: pathlib.Path) -> Set[str]:
-        for folder in reversed(file.relative_to(self.root / "src").parent.parts):
-            if names := {name for name, script in self.scripts.items() if words_of(folder) <=
-                         words_of("%s/%s" % (name, script.relative_to(self.root)))}:
-                return names | self.core
-        return self.core
 
     def touched_by_test_file(self, file: pathlib.Path) -> Set[str]:
         names = {name for name, modules in self.modules.items() if file in modules}
@@ -98,10 +108,19 @@ class ProcessTests:
             any(clue in text_of(one) for one in self.modules[name]))}
         return names or suite
 
-    def touched_by(self, file: pathlib.Path) -> Set[str]:
-        if self.root / "src" in file.parents:
-            return self.touched_by_source(file)
-        return self.touched_by_test_file(file)
+    def parts(self, files: List[pathlib.Path]) -> List[List[str]]:
+        """The touched tests, the most important first: a list for each area of src, starting with
+        the area that has the most changed files, and one for the files of the tests."""
+        table = areas.Areas(self.root)
+        sources = [file for file in files if self.root / "src" in file.parents]
+        counts = collections.Counter(
+            table.all.index(area) for file in sources if (area := table.of(file)))
+        # A test whose own script has changed comes before the users of a changed module.
+        own = [name for name, script in self.scripts.items() if script in files]
+        others = sorted((sorted(self.touched_by_test_file(file))
+                         for file in files if file not in sources), key=len)
+        return [*(table.all[index].tests(self.names) for index, _ in counts.most_common()),
+                list(dict.fromkeys(name for names in [own, *others] for name in names))]
 
 
 def main() -> None:
@@ -110,10 +129,11 @@ def main() -> None:
     build = pathlib.Path(sys.argv[1]).absolute()
     files = changed_files(build.parent, sys.argv[2] if len(sys.argv) == 3 else "@{upstream}")
     listed = listing.tests(build, [])
-    tests = ProcessTests(
-        build.parent, [test for test in listed if test.runs_reckon(build, "dev", "release")],
-        {test.name for test in listed if {"unit", "e2e"} <= set(test.labels)})
-    for name in sorted({name for file in files for name in tests.touched_by(file)}):
+    change = Change(build, listed)
+    names = {name for part in change.parts(files) for name in part}
+    if any(build.parent / "src" in file.parents for file in files):
+        names |= {test.name for test in listed if "core" in test.labels}
+    for name in sorted(names & {*change.scripts, *change.in_c}):
         print(name)
 
 
