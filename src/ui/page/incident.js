@@ -17,7 +17,7 @@ const SYMPTOMS = {
   Unavailable: "Replicas unavailable", CrashLoop: "Crash loop", ImagePull: "Image pull failure",
   ConfigError: "Configuration error", Unschedulable: "Unschedulable", OutOfMemory: "Out of memory",
   CreateFailed: "Cannot create pods", RolloutStuck: "Rollout stuck", JobFailed: "Job failed", NoEndpoints: "No endpoints",
-  BrokenPath: "Broken path", EmptyVolume: "Empty volume", Reported: "Reported as failing",
+  BrokenPath: "Broken path", EmptyVolume: "Empty volume", Evicted: "Evicted repeatedly", Reported: "Reported as failing",
 };
 
 const EVIDENCE = { recorded: "Recorded cause", compared: "Pods with and without the change", quoted: "Quoted by the error", evaluated: "Evaluated before and after the change" };

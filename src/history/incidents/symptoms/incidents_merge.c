@@ -15,7 +15,8 @@ enum {
     UNAVAILABLE_MS = 30000,
     GAP_MS = 5000, /* Maximum gap between a failing pod and its failing replacement. */
     /* Maximum delay of a pod's symptom after the workload's; covers eviction from a failed node. */
-    EVICTION_MS = 400000
+    EVICTION_MS = 400000,
+    EVICTION_PAUSE_MS = 3600000 /* Maximum time between two evictions of one incident. */
 };
 
 uint64_t incidents_grace_ms(const struct incident *incident)
@@ -196,6 +197,40 @@ static size_t merge_flapping(
     return length;
 }
 
+/* Make one incident of the leading evictions if they follow each other, and have hit two
+ * generations of replacements. A node under pressure evicts several pods once, which is no
+ * incident. It is ongoing while the next eviction is to be expected. Returns their number. */
+static size_t merge_evictions(
+    const struct incident_search *search, struct incident *const *list, size_t count)
+{
+    enum { ROUNDS_MIN = 3 };
+    struct incident *first = list[0], *last = first;
+    uint64_t round = first->start.revision, pause_ms = UNAVAILABLE_MS;
+    size_t length = 1, rounds = 1;
+
+    for (; length < count && compare_groups(last, list[length]) == 0 &&
+           list[length]->start.time_ms <= last->start.time_ms + EVICTION_PAUSE_MS;
+         last = list[length++]) {
+        struct incident *next = list[length];
+
+        if (object_created_revision(next->latest) > round) {
+            round = next->start.revision;
+            rounds++;
+        }
+        if (next->start.time_ms > last->start.time_ms + pause_ms) {
+            pause_ms = next->start.time_ms - last->start.time_ms;
+        }
+        next->is_dropped = true;
+    }
+    first->is_dropped = rounds < ROUNDS_MIN;
+    if (!first->is_dropped) {
+        first->end = search->request->to.time_ms < last->end.time_ms + 2 * pause_ms
+                         ? (struct incident_time){0}
+                         : last->end;
+    }
+    return length;
+}
+
 static void merge_groups(struct incident *const *list, size_t count)
 {
     struct incident *current = NULL;
@@ -229,7 +264,9 @@ void incidents_merge(struct incident_search *search)
     }
     qsort(list, count, sizeof(struct incident *), compare_by_group);
     for (size_t i = 0; i < count;) {
-        i += merge_flapping(search, list + i, count - i);
+        i += list[i]->report.symptom == SYMPTOM_EVICTED
+                 ? merge_evictions(search, list + i, count - i)
+                 : merge_flapping(search, list + i, count - i);
     }
     merge_groups(list, count);
     for (size_t i = 0; i < count; i++) {

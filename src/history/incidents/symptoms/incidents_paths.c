@@ -571,7 +571,7 @@ static const struct {
     {"apps", "deployments"}, {"apps", "statefulsets"}, {"apps", "daemonsets"},
     {"networking.k8s.io", "ingresses"}, {"gateway.networking.k8s.io", "gateways"},
     {"gateway.networking.k8s.io", "httproutes"}, {"gateway.networking.k8s.io", "grpcroutes"},
-    {"traefik.io", "middlewares"}};
+    {"traefik.io", "middlewares"}, {"", "endpoints"}, {"discovery.k8s.io", "endpointslices"}};
 
 enum { RESOURCES = sizeof resources / sizeof resources[0] };
 
@@ -623,8 +623,7 @@ static bool may_repair(const struct rewind *rewind, const struct past_change *ch
     if (incidents_has_pods(kind) && change->before != NULL && change->after != NULL) {
         return incidents_changes_calls(rewind->reversal->search, change, true);
     }
-    return change->before != NULL ||
-           (kind != KIND_NAMESPACE && kind != KIND_INGRESS && !incidents_has_pods(kind));
+    return change->before != NULL || (kind != KIND_NAMESPACE && kind != KIND_INGRESS);
 }
 
 static void sample(struct rewind *rewind)

@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/try.h"
 #include "controllers/lookup.h"
+#include "controllers/lookup/lookup_view.h"
 #include "history/coverage/coverage.h"
 #include "history/replay/index/log_filter.h"
 #include "schema/field/field.h"
@@ -236,13 +237,19 @@ static void track(struct scan *scan, const struct past_change *change)
         finish(scan, interval, change);
         is_open = false;
     }
-    if (report.symptom == SYMPTOM_NONE) {
+    /* An evicted pod stays until somebody deletes it, so only the eviction itself counts. */
+    if (report.symptom == SYMPTOM_NONE ||
+        (report.symptom == SYMPTOM_EVICTED &&
+            (change->before == NULL || lookup_is_finished(change->before)))) {
         return;
     }
     interval = is_open ? interval : begin(scan, interval, change, &report);
     if (interval != NULL) {
         object_unref(interval->latest);
         interval->latest = object_ref(change->after);
+        if (report.symptom == SYMPTOM_EVICTED) {
+            finish(scan, interval, change);
+        }
     }
 }
 

@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Finds the workloads that restarted on an empty volume. A StatefulSet replaces a deleted claim,
- * and its pod is soon ready again, so no status shows the loss.
+ * Finds the workloads that restarted on an empty volume, because their claim was deleted or their
+ * template names another volume. The pods are soon ready again, so no status shows the loss.
  */
 #include "history/incidents/symptoms/incidents_paths.h"
 
 #include "base/auto.h"
 #include "base/text.h"
+#include "base/text_match.h"
 #include "base/uuid.h"
+#include "history/query/query_deletion.h"
 #include "schema/field/field.h"
+
+enum { MOVED_MS = 24 * 3600 * 1000 }; /* How long a move to an empty volume is an incident. */
+
+/* -- A claim that was deleted ------------------------------------------------------------------ */
 
 /* The history of a claim whose volume has gone to the trash. */
 struct claim {
@@ -161,6 +167,246 @@ static enum err on_trash_change(void *data, const struct past_change *change)
     return incidents_is_overdue(data) ? ERR_CANCELED : ERR_OK;
 }
 
+/* -- A template that names another volume ------------------------------------------------------ */
+
+/* A workload whose container had `former` at `path`, and now has `claim` or an emptyDir there. */
+struct move {
+    struct incident_search *search;
+    struct bytes workload, path;
+    struct bytes former, claim; /* Keys. */
+    struct incident_time time, end;
+    bool is_used; /* The workload's pod was the first to mount the new volume. */
+};
+
+/* The key of the claim behind the volume `name`; that of the first pod for a StatefulSet's
+ * template. Empty for other volumes. */
+static struct bytes find_claim(
+    struct bytes workload, const struct doc *spec, struct bytes name, struct arena *arena)
+{
+    const struct object_key key = incidents_parts(workload);
+    struct bytes claim = {0};
+
+    FOR_EACH (volume, GET_LIST(spec, StatefulSetSpec.template.spec.volumes)) {
+        if (bytes_are_equal(GET_TEXT(volume, Volume.name), name)) {
+            claim = GET_TEXT(volume, Volume.persistentVolumeClaim.claimName);
+        }
+    }
+    FOR_EACH (template, GET_LIST(spec, StatefulSetSpec.volumeClaimTemplates)) {
+        if (bytes_are_equal(GET_TEXT(template, PersistentVolumeClaim.metadata.name), name)) {
+            claim = text_format(arena, "%.*s-%.*s-%lld", TEXT_OF(name), TEXT_OF(key.name),
+                (long long)GET_INT(spec, StatefulSetSpec.ordinals.start));
+        }
+    }
+    return claim.size > 0 ? incidents_key(KIND_PERSISTENT_VOLUME_CLAIM, key.namespace, claim, arena)
+                          : claim;
+}
+
+static bool is_empty_dir(const struct doc *spec, struct bytes name)
+{
+    FOR_EACH (volume, GET_LIST(spec, StatefulSetSpec.template.spec.volumes)) {
+        if (bytes_are_equal(GET_TEXT(volume, Volume.name), name)) {
+            return HAS(volume, Volume.emptyDir);
+        }
+    }
+    return false;
+}
+
+/* A map from each mount path of the template to the key of its claim, or to "" for an emptyDir. */
+static struct doc read_mounts(struct tree *tree, const struct object *workload)
+{
+    const struct doc spec = symptom_peek(workload, "spec", NULL, tree->arena);
+    const struct doc *lists[] = {GET_LIST(&spec, StatefulSetSpec.template.spec.initContainers),
+        GET_LIST(&spec, StatefulSetSpec.template.spec.containers)};
+    struct doc mounts = doc_object();
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        FOR_EACH (container, lists[i]) {
+            FOR_EACH (mount, GET_LIST(container, Container.volumeMounts)) {
+                const struct bytes name = GET_TEXT(mount, VolumeMount.name);
+                const struct bytes claim =
+                    find_claim(object_key_encoded(workload), &spec, name, tree->arena);
+
+                if (claim.size > 0 || is_empty_dir(&spec, name)) {
+                    tree_set_bytes(tree, &mounts, GET_TEXT(mount, VolumeMount.mountPath),
+                        claim.size > 0 ? doc_string(claim) : doc_text(""));
+                }
+            }
+        }
+    }
+    return mounts;
+}
+
+static bool has_claim(const struct doc *mounts, struct bytes claim)
+{
+    for (uint32_t i = 0; i < mounts->count; i++) {
+        if (bytes_are_equal(doc_bytes(&mounts->members[i].value), claim)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A Job that mounts the claim first may have copied the data. */
+static enum err on_first_use(void *data, const struct past_change *change)
+{
+    struct move *move = data;
+    const bool uses_claim =
+        move->claim.size > 0 && mounts(move->search, change->after, move->claim);
+
+    arena_reset(&move->search->scratch);
+    move->is_used =
+        change->after != NULL && (uses_claim || move->claim.size == 0) &&
+        object_created_revision(change->after) > move->time.revision &&
+        bytes_are_equal(incidents_workload(change->after, &move->search->scratch), move->workload);
+    return move->is_used || uses_claim ? ERR_CANCELED : ERR_OK;
+}
+
+/* The move ends if the workload returns to the former claim, or the user gives that up. The release
+ * itself may delete it. */
+static enum err on_later_change(void *data, const struct past_change *change)
+{
+    struct move *move = data;
+    struct tree tree = {.arena = &move->search->scratch};
+    struct doc now;
+
+    arena_reset(tree.arena);
+    if (bytes_are_equal(change->key, move->former)) {
+        if ((change->after != NULL && !query_deletion_begins(change)) ||
+            change->header->time_ms < move->time.time_ms + INCIDENTS_STARTUP_MS) {
+            return ERR_OK;
+        }
+    } else if (change->after != NULL) {
+        now = read_mounts(&tree, change->after);
+        if (!has_claim(&now, move->former)) {
+            return tree.err;
+        }
+    }
+    move->end = (struct incident_time){change->revision, change->header->time_ms};
+    return ERR_CANCELED;
+}
+
+/* The revision that created the claim, if an empty volume was provisioned for it; else 0. */
+static uint64_t find_empty(struct incident_search *search, struct bytes key, uint64_t revision)
+{
+    AUTO(object_release) struct object *claim = incidents_get(search, key, revision);
+    AUTO(object_release) struct object *volume = NULL;
+
+    if (claim == NULL || !incidents_may_read(search, key, revision) ||
+        !object_peek_has(claim, "spec", "volumeName") ||
+        object_peek_has(claim, "spec", "dataSource") ||
+        object_peek_has(claim, "spec", "dataSourceRef")) {
+        return 0;
+    }
+    volume = incidents_get(search,
+        incidents_key(KIND_PERSISTENT_VOLUME, bytes_of(NULL, 0),
+            object_peek_text(claim, "spec", "volumeName"), search->tree.arena),
+        revision);
+    return volume != NULL && object_created_revision(volume) > object_created_revision(claim) &&
+                   object_created_revision(claim) > search->oldest.revision
+               ? object_created_revision(claim)
+               : 0;
+}
+
+static void examine_move(struct move *move)
+{
+    struct incident_search *search = move->search;
+    const uint64_t expiry_ms = move->time.time_ms + MOVED_MS;
+    const struct object_key_range pods =
+        incidents_range(KIND_POD, incidents_parts(move->workload).namespace);
+    const struct past_scope former = {.key = move->former};
+    const uint64_t before = incidents_before_entry(search, move->time.revision);
+    AUTO(object_release) struct object *old = incidents_get(search, move->former, before);
+    uint64_t last = incidents_revision_at(search, expiry_ms), created = move->time.revision;
+
+    if (old == NULL || !object_peek_has(old, "spec", "volumeName") ||
+        !incidents_may_read(search, move->former, before)) {
+        return;
+    }
+    if (expiry_ms <= search->request->to.time_ms) {
+        move->end = (struct incident_time){last, expiry_ms};
+    }
+    incidents_walk(search, (struct past_walk){.scope = {.key = move->workload, .also = &former},
+                               .after = move->time.revision,
+                               .to = last,
+                               .on_change = on_later_change,
+                               .data = move});
+    last = move->end.revision != 0 && move->end.time_ms != expiry_ms
+               ? incidents_before_entry(search, move->end.revision)
+               : last;
+    created = move->claim.size > 0 ? find_empty(search, move->claim, last) : created;
+    if (created != 0) {
+        incidents_walk(search, (struct past_walk){.scope.range = &pods,
+                                   .after = created,
+                                   .to = last,
+                                   .on_change = on_first_use,
+                                   .data = move});
+    }
+    if (move->is_used) {
+        incidents_add_break(search, move->workload, SYMPTOM_EMPTY_VOLUME,
+            (struct incident_break){incidents_copy_text(search, move->workload),
+                text_format(search->tree.arena,
+                    "%.*s is a new, empty volume, and no longer persistentvolumeclaim/%.*s",
+                    TEXT_OF(move->path), TEXT_OF(incidents_parts(move->former).name)),
+                move->time, .end = move->end});
+    }
+}
+
+/* A StatefulSet must be deleted and created again to get other claim templates. */
+static enum err on_workload_change(void *data, const struct past_change *change)
+{
+    struct incident_search *search = data;
+    AUTO(arena_deinit) struct arena arena = {.size_max = INCIDENTS_SCRATCH_MAX};
+    AUTO(object_release) struct object *replaced = NULL;
+    const struct object *before = change->before;
+    struct tree tree = {.arena = &arena};
+    struct doc had, has;
+    uint64_t deleted = change->revision;
+
+    if (before == NULL && incidents_kind(change->key) == KIND_STATEFUL_SET) {
+        before = replaced = incidents_replaced(search, change->key, change->revision, &deleted);
+    }
+    if (before == NULL || change->after == NULL ||
+        !text_contains(object_peek_value(before, "spec", NULL), "Claim") ||
+        bytes_are_equal(object_peek_value(before, "spec", NULL),
+            object_peek_value(change->after, "spec", NULL)) ||
+        !incidents_may_read(search, change->key, deleted)) {
+        return ERR_OK;
+    }
+    had = read_mounts(&tree, before);
+    has = read_mounts(&tree, change->after);
+    for (uint32_t i = 0; tree.err == ERR_OK && i < had.count; i++) {
+        const struct doc *now = doc_get(&has, doc_key(&had.members[i]));
+        struct move move = {search, change->key, doc_key(&had.members[i]),
+            doc_bytes(&had.members[i].value), .time = {change->revision, change->header->time_ms}};
+
+        if (now != NULL && move.former.size > 0 && !has_claim(&has, move.former)) {
+            move.claim = doc_bytes(now);
+            examine_move(&move);
+        }
+        if (move.is_used) {
+            break;
+        }
+    }
+    return incidents_is_overdue(search) ? ERR_CANCELED : tree.err;
+}
+
+static void scan_moves(struct incident_search *search)
+{
+    const struct incidents_request *request = search->request;
+    const uint64_t recent = incidents_revision_at(search, request->to.time_ms - MOVED_MS);
+    const struct object_key_range ranges[] = {incidents_range(KIND_DEPLOYMENT, request->namespace),
+        incidents_range(KIND_STATEFUL_SET, request->namespace)};
+    const struct past_scope sets = {.range = &ranges[1]};
+
+    incidents_walk(
+        search, (struct past_walk){.scope = {.range = &ranges[0], .also = &sets},
+                    .after = recent < request->from.revision ? recent : request->from.revision,
+                    .to = request->to.revision,
+                    .who.is_asking = true,
+                    .on_change = on_workload_change,
+                    .data = search});
+}
+
 void incidents_scan_volumes(struct incident_search *search)
 {
     const struct incidents_request *request = search->request;
@@ -178,4 +424,5 @@ void incidents_scan_volumes(struct incident_search *search)
                                .to = request->to.revision,
                                .on_change = on_trash_change,
                                .data = search});
+    scan_moves(search);
 }

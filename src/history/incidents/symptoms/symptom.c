@@ -26,7 +26,8 @@ const char *symptom_name(enum symptom symptom)
         [SYMPTOM_IMAGE_PULL] = "ImagePull",
         [SYMPTOM_CONFIG_ERROR] = "ConfigError",
         [SYMPTOM_CRASH_LOOP] = "CrashLoop",
-        [SYMPTOM_OUT_OF_MEMORY] = "OutOfMemory"};
+        [SYMPTOM_OUT_OF_MEMORY] = "OutOfMemory",
+        [SYMPTOM_EVICTED] = "Evicted"};
 
     return names[symptom];
 }
@@ -84,7 +85,11 @@ static struct symptom_report read_pod(const struct object *pod, struct arena *ar
     const struct doc *scheduled;
 
     if (lookup_is_finished(pod)) {
-        return (struct symptom_report){0};
+        return text_is(object_peek_text(pod, "status", "reason"), "Evicted")
+                   ? (struct symptom_report){.symptom = SYMPTOM_EVICTED,
+                         .message = text_format(arena, "its pods are evicted again and again: %.*s",
+                             TEXT_OF(object_peek_text(pod, "status", "message")))}
+                   : (struct symptom_report){0};
     }
     for (size_t list = 0; list < sizeof lists / sizeof lists[0]; list++) {
         struct doc statuses = symptom_peek(pod, "status", lists[list], arena);
@@ -187,7 +192,7 @@ static bool mentions_any(struct bytes payload, const char *const *words)
 static bool may_harm_pod(struct bytes payload)
 {
     static const char *const words[] = {"BackOff", "ErrImage", "InvalidImageName", "ContainerError",
-        "ContainerConfigError", "OOMKilled", "Unschedulable", NULL};
+        "ContainerConfigError", "OOMKilled", "Unschedulable", "Evicted", NULL};
 
     return mentions_any(payload, words);
 }

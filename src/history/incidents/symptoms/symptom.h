@@ -14,7 +14,7 @@
 #include "state/object.h"
 #include "state/object_key.h"
 
-#define SYMPTOM_VERSION "1"
+#define SYMPTOM_VERSION "2"
 #define SYMPTOM_RESOURCES 6
 
 enum symptom {
@@ -31,7 +31,8 @@ enum symptom {
     SYMPTOM_IMAGE_PULL,
     SYMPTOM_CONFIG_ERROR,
     SYMPTOM_CRASH_LOOP,
-    SYMPTOM_OUT_OF_MEMORY
+    SYMPTOM_OUT_OF_MEMORY,
+    SYMPTOM_EVICTED
 };
 
 struct symptom_report {

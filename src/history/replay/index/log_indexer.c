@@ -22,8 +22,9 @@ struct builder {
     const struct past_log *log;
     struct entry_outcome *entry_outcome;
     struct log_index_draft draft;
-    uint64_t index; /* The entry being indexed. */
-    bool is_old;    /* Omit the types of tokens, as version 0.10.0 did. */
+    uint64_t index;      /* The entry being indexed. */
+    bool is_old;         /* Omit the types of tokens, as version 0.10.0 did. */
+    bool omits_symptoms; /* Readers ignore those of an index with another SYMPTOM_VERSION. */
 };
 
 static void builder_deinit(struct builder *builder)
@@ -136,7 +137,7 @@ static enum err index_changes(
     command_body_read(&body, &reader);
     while (command_reader_next(&reader, &operation)) {
         index_operation(builder, header, &operation);
-        if (symptom_may_begin(&operation.key, operation.payload)) {
+        if (!builder->omits_symptoms && symptom_may_begin(&operation.key, operation.payload)) {
             add(builder, LOG_INDEX_SYMPTOM, bytes_of(NULL, 0));
             add(builder, LOG_INDEX_SYMPTOM, operation.key.namespace);
         }
@@ -219,7 +220,9 @@ static enum err fill(struct builder *builder)
     CHECK(last % LOG_INDEX_ENTRIES == 0);
     TRY(past_log_read_to(builder->log, last - LOG_INDEX_ENTRIES + 1, last, index_entry, builder));
     TRY(builder->index == last ? ERR_OK : ERR_CORRUPT);
-    add(builder, LOG_INDEX_SYMPTOM_VERSION, bytes_of_string(SYMPTOM_VERSION));
+    if (!builder->omits_symptoms) {
+        add(builder, LOG_INDEX_SYMPTOM_VERSION, bytes_of_string(SYMPTOM_VERSION));
+    }
     add_marker(builder, LOG_INDEX_HAS_EDITS);
     add_marker(builder, LOG_INDEX_HAS_READS);
     add_marker(builder, LOG_INDEX_HAS_TOKENS);
@@ -294,6 +297,9 @@ enum err log_indexer_check(struct log_indexer *log_indexer, const struct past_lo
     TRY(log_index_body_decode(
         bytes_of(stored.base + LOG_INDEX_HEADER_SIZE, LOG_INDEX_BODY_SIZE), &body));
     builder.is_old = is_old(head, buffer_bytes(&stored));
+    builder.omits_symptoms =
+        find_stored(head, buffer_bytes(&stored),
+            log_index_term(LOG_INDEX_SYMPTOM_VERSION, bytes_of_string(SYMPTOM_VERSION))) == 0;
     TRY(fill(&builder));
     is_sound = has_same_body(&body, &draft->body) && (draft->head.unlisted & ~head->unlisted) == 0;
     for (uint32_t i = 0; is_sound && i < draft->capacity; i++) {

@@ -30,6 +30,37 @@ TEST_WITH(a_closed_path_is_an_incident_until_it_opens, setup, teardown)
     assert_int_equal(count_incidents(true), 0);
 }
 
+TEST_WITH(a_path_stays_listed_after_its_service_and_workload_have_returned, setup, teardown)
+{
+    const uint64_t change = put(KIND_SERVICE, "data", "db", NULL);
+    const struct doc *item;
+
+    (void)put(KIND_DEPLOYMENT, "data", "db", NULL);
+    put_pod(&db, NULL);
+    item = expect("", change);
+    (void)put_service(&db, 8080);
+    (void)expect_ended("", item, put_deployment(&db, ""));
+}
+
+static uint64_t put_manual_endpoints(const char *subsets)
+{
+    return put(KIND_ENDPOINTS, "shop", "legacy", FORMAT("subsets: [%s]", subsets));
+}
+
+TEST_WITH(a_path_stays_listed_after_its_manual_endpoints_have_returned, setup, teardown)
+{
+    static const char subset[] = "{addresses: [{ip: 192.0.2.1}]}";
+    const struct doc *item;
+    uint64_t change;
+
+    (void)put(KIND_SERVICE, "shop", "legacy", "spec: {ports: [{port: 80}]}");
+    (void)put_manual_endpoints(subset);
+    run(&web, "env: [{name: DB, value: 'legacy:80'}]");
+    change = put(KIND_ENDPOINTS, "shop", "legacy", NULL);
+    item = expect("", change);
+    (void)expect_ended("", item, put_manual_endpoints(subset));
+}
+
 TEST_WITH(each_break_of_a_path_is_an_incident_unless_it_is_brief, setup, teardown)
 {
     for (int i = 1; i <= 2; i++) {

@@ -75,3 +75,126 @@ TEST_WITH(the_alert_for_an_empty_volume_says_when_the_data_is_erased, setup, tea
         incident_alerts_update(&alerts, ask(question, false), bytes_of_string("")), ERR_OK);
     expect_text(&alerts.items, "0.status", "resolved");
 }
+
+#define MOUNTS "volumeMounts: [{name: d, mountPath: /data}]"
+#define CLAIM(name) "{name: d, persistentVolumeClaim: {claimName: " name "}}"
+
+static void provision(const char *name, const char *fields)
+{
+    (void)put(KIND_PERSISTENT_VOLUME_CLAIM, "data", name,
+        FORMAT("spec: {volumeName: %s, %s}", name, fields));
+    (void)put(KIND_PERSISTENT_VOLUME, "", name, "{}");
+}
+
+static void start_pod(const char *kind, const char *volumes)
+{
+    static int count;
+
+    (void)put(KIND_POD, "data", FORMAT("store-%d", count++),
+        FORMAT("{metadata: {ownerReferences: [{apiVersion: apps/v1, kind: %s, name: store, "
+               "controller: true, uid: " CLAIM_UID "}]}, spec: {volumes: [%s]}}",
+            kind, volumes));
+}
+
+static uint64_t put_store(const char *mounts, const char *volumes, const char *templates)
+{
+    return put(KIND_STATEFUL_SET, "data", "store",
+        FORMAT("spec: {volumeClaimTemplates: [%s], template: {spec: {containers: [{name: main, "
+               "%s}], volumes: [%s]}}}",
+            templates, mounts, volumes));
+}
+
+static uint64_t move_to(const char *volume)
+{
+    const uint64_t change = put_store(MOUNTS, volume, "");
+
+    start_pod("StatefulSet", volume);
+    return change;
+}
+
+static int setup_store(void **cmocka_state)
+{
+    (void)setup(cmocka_state);
+    provision("old", "");
+    (void)move_to(CLAIM("old"));
+    wait_s(600);
+    return 0;
+}
+
+static void expect_no_incident(void)
+{
+    assert_int_equal(tree_count(list_incidents("", false)), 0);
+}
+
+TEST_WITH(a_move_to_a_new_claim_is_an_incident_until_it_is_undone, setup_store, teardown)
+{
+    const struct doc *item;
+
+    provision("new", "");
+    item = expect("", move_to(CLAIM("new")));
+    expect_text(item, "message", "/data is a new, empty volume, and no longer");
+    expect_text(item, "cause.undo.command", "reckon revert ");
+    assert_int_equal(tree_count(list_incidents("", true)), 0);
+    (void)expect_ended("", item, move_to(CLAIM("old")));
+    assert_int_equal(tree_count(list_incidents("", false)), 1);
+}
+
+TEST_WITH(a_move_to_an_empty_dir_ends_when_the_user_deletes_the_claim, setup_store, teardown)
+{
+    const struct doc *item = expect("data", move_to("{name: d, emptyDir: {}}"));
+
+    (void)expect_ended("data", item, put(KIND_PERSISTENT_VOLUME_CLAIM, "data", "old", NULL));
+}
+
+TEST_WITH(a_move_that_also_deletes_the_claim_lasts_a_day, setup_store, teardown)
+{
+    const uint64_t change = move_to("{name: d, emptyDir: {}}");
+    const struct query_question week = {
+        .verb = QUERY_INCIDENTS, .request.from = bytes_of_string("-48h")};
+
+    (void)put(KIND_PERSISTENT_VOLUME_CLAIM, "data", "old", NULL);
+    (void)expect("", change);
+    wait_s(UINT64_C(24) * 3600);
+    expect_text(ask(week, false), "items.0.end", "revision");
+}
+
+TEST_WITH(a_set_that_is_created_again_with_a_claim_template_has_moved, setup_store, teardown)
+{
+    uint64_t change;
+
+    (void)put(KIND_STATEFUL_SET, "data", "store", NULL);
+    change = put_store(MOUNTS, "", "{metadata: {name: d}}");
+    provision("d-store-0", "");
+    start_pod("StatefulSet", CLAIM("d-store-0"));
+    expect_text(expect("", change), "symptom", "EmptyVolume");
+}
+
+TEST_WITH(a_volume_that_may_have_data_is_no_incident, setup_store, teardown)
+{
+    provision("clone", "dataSource: {name: old}");
+    (void)move_to(CLAIM("clone"));
+    expect_no_incident();
+    provision("copy", "");
+    start_pod("Job", CLAIM("copy"));
+    (void)move_to(CLAIM("copy"));
+    expect_no_incident();
+    (void)put(KIND_PERSISTENT_VOLUME, "", "static", "{}");
+    (void)put(KIND_PERSISTENT_VOLUME_CLAIM, "data", "static", "spec: {volumeName: static}");
+    (void)move_to(CLAIM("static"));
+    expect_no_incident();
+}
+
+TEST_WITH(a_pod_that_still_mounts_the_former_claim_can_copy_it, setup_store, teardown)
+{
+    provision("new", "");
+    (void)put_store("volumeMounts: [{name: d, mountPath: /data}, {name: e, mountPath: /old}]",
+        CLAIM("new") ", {name: e, persistentVolumeClaim: {claimName: old}}", "");
+    start_pod("StatefulSet", CLAIM("new"));
+    expect_no_incident();
+}
+
+TEST_WITH(a_move_is_no_incident_before_a_pod_has_the_volume, setup_store, teardown)
+{
+    (void)put_store(MOUNTS, "{name: d, emptyDir: {}}", "");
+    expect_no_incident();
+}

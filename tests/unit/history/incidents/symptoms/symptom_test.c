@@ -55,6 +55,8 @@ static const struct {
         SYMPTOM_OUT_OF_MEMORY},
     {"", "pods", CONDITION("PodScheduled", "False", "SchedulingGated"),
         CONDITION("PodScheduled", "False", "Unschedulable"), SYMPTOM_UNSCHEDULABLE},
+    {"", "pods", "status: {phase: Running}", "status: {phase: Failed, reason: Evicted}",
+        SYMPTOM_EVICTED},
     {"apps", "deployments", CONDITION("Available", "True", "MinimumReplicasAvailable"),
         CONDITION("Available", "False", "MinimumReplicasUnavailable"), SYMPTOM_UNAVAILABLE},
     {"apps", "deployments", CONDITION("Progressing", "True", "ReplicaSetUpdated"),

@@ -2,6 +2,7 @@
 #include "history/replay/index/log_indexer.h"
 
 #include "base/auto.h"
+#include "history/incidents/symptoms/symptom.h"
 #include "support/golden_file.h"
 #include "support/history_rig.h"
 #include "support/packed.h"
@@ -130,6 +131,50 @@ static void assert_edit_terms(void)
             ERR_OK);
         assert_int_equal(blocks, 1);
     }
+}
+
+/* Take a term out of the stored index, and check the index. */
+static bool is_sound_without(enum log_index_term_type type, const char *text)
+{
+    AUTO(buffer_deinit) struct buffer stored = {.size_max = ARCHIVE_CATALOG_MAX};
+    AUTO(log_index_store_deinit) struct log_index_store before = {.log = &rig.log};
+    AUTO(log_index_store_deinit) struct log_index_store after = {.log = &rig.log};
+    AUTO(log_indexer_deinit) struct log_indexer indexer = {0};
+    const uint64_t term = log_index_term(type, bytes_of_string(text));
+    size_t offset, size;
+    bool is_sound = false;
+
+    assert_int_equal(log_index_store_open(&before, 1), ERR_OK);
+    log_index_locate(&before.head, UINT32_MAX, &offset, &size);
+    assert_int_equal(
+        rig.log.ops->catalog_get(rig.log.archive, LOG_INDEX_ENTRIES, 0, offset + size, &stored),
+        ERR_OK);
+    log_index_locate(&before.head, (uint32_t)term, &offset, &size);
+    for (size_t at = offset; at < offset + size; at += LOG_INDEX_TERM_SIZE) {
+        if (bytes_get_u64(stored.base + at) >> 32 == term) {
+            bytes_put_u64(stored.base + at, term << 32);
+        }
+    }
+    assert_int_equal(
+        rig.log.ops->catalog_put(rig.log.archive, LOG_INDEX_ENTRIES, buffer_bytes(&stored)),
+        ERR_OK);
+    assert_int_equal(log_index_store_open(&after, 1), ERR_OK);
+    assert_int_equal(log_indexer_check(&indexer, &rig.log, &after, &is_sound), ERR_OK);
+    return is_sound;
+}
+
+TEST_WITH(an_index_needs_no_symptoms_unless_it_has_their_version, begin, end)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = 1000};
+    struct operation evicted =
+        operation_put("web", 0, packed(&body, "{'status': {'reason': 'Evicted'}}"));
+
+    evicted.key = object_key_of("", "pods", "shop", "web");
+    assert_int_equal(history_rig_write(&rig, &evicted, 1), ERR_OK);
+    history_rig_fill(&rig, LOG_INDEX_ENTRIES + 1);
+    assert_int_equal(history_rig_log_index(&rig), 1);
+    assert_false(is_sound_without(LOG_INDEX_SYMPTOM, "shop"));
+    assert_true(is_sound_without(LOG_INDEX_SYMPTOM_VERSION, SYMPTOM_VERSION));
 }
 
 TEST_WITH(the_golden_index_and_a_new_one_have_the_same_terms, begin, end)
