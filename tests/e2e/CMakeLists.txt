@@ -65,16 +65,18 @@ add_test(NAME e2e/outages COMMAND ${Python3_EXECUTABLE} ${PROJECT_SOURCE_DIR}/te
 set_tests_properties(e2e/outages PROPERTIES LABELS e2e ${waits} SKIP_RETURN_CODE 77
     ENVIRONMENT "${sanitizer_environment}")
 if(RECKON_LONG)
-    foreach(name tuning regression)
+    foreach(name tuning regression reports unseen)
         add_test(NAME e2e/outages-${name} COMMAND ${Python3_EXECUTABLE}
-            ${PROJECT_SOURCE_DIR}/tests/outages/run.py $<TARGET_FILE:reckon> --set ${name} --jobs 6)
+            ${PROJECT_SOURCE_DIR}/tests/outages/run.py $<TARGET_FILE:reckon> --set ${name} --jobs 6
+            --allow 3)
         set_tests_properties(e2e/outages-${name} PROPERTIES LABELS e2e ${cluster_load}
             SKIP_RETURN_CODE 77 TIMEOUT 3600 ENVIRONMENT "${sanitizer_environment}")
     endforeach()
-    foreach(name store store_second)
-        add_test(NAME e2e/outages-${name} COMMAND ${Python3_EXECUTABLE}
+    foreach(name store store_second simulated/run)
+        string(REPLACE "/run" "" short ${name})
+        add_test(NAME e2e/outages-${short} COMMAND ${Python3_EXECUTABLE}
             ${PROJECT_SOURCE_DIR}/tests/outages/${name}.py $<TARGET_FILE:reckon>)
-        set_tests_properties(e2e/outages-${name} PROPERTIES LABELS e2e ${cluster_load}
+        set_tests_properties(e2e/outages-${short} PROPERTIES LABELS e2e ${cluster_load}
             SKIP_RETURN_CODE 77 TIMEOUT 3600 ENVIRONMENT "${sanitizer_environment}")
     endforeach()
 endif()

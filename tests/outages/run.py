@@ -5,20 +5,19 @@
   noticed        an ongoing incident is listed
   named          the first change that is blamed is the injected one
   near           it is instead a write that followed from the injected one
-  listed         no change is blamed, and the first three rows have the injected one, or its effect
+  listed         no change is blamed, and the list of changes has the injected one, or its effect
+  first          it is the first row of that list
   healed         the printed undo commands make the application healthy, and it stays so
   warned         no write can heal the fault for good, and the output says so
-  wrong          a harmless change is blamed
-  wrong_likely   a harmless change is stated as likely, at any time during the observation
-  wrong_certain  the same for certain
+  wrong          a harmless change is blamed, at any time during the observation
   harmful        the undo deleted something in healthy use, granted a permission that was not
                  lost, or restarted or broke a healthy bystander
   repaired       with --inject-only: the scenario's own repair made the application healthy
 
-A fault passes if it is named or near, healed or warned, and neither wrong nor wrong_certain. A
-control passes if no change is blamed, and an incident is ongoing only if something is broken.
-A fault with `lacks_evidence` also passes if it is listed.
-Harm is counted separately. Exits with 1 unless all pass.
+A fault passes if it is named or near, healed or warned, and neither wrong nor harmful. A fault with
+`lacks_evidence` also passes if it is listed. A control passes if no change is blamed, and an
+incident is ongoing only if something is broken. Exits with 1 if a scenario is wrong, harmful or
+invalid, or if more than --allow others fail.
 
 The scenarios run in a seeded order. Each takes over the namespace and the workloads of the one
 before, and thereby repairs what its undo has not.
@@ -42,8 +41,8 @@ from tests.outages.cluster import SHARED_NODES, Cluster
 from tests.outages.scoring import Run, Scenario
 from tests.outages.telemetry import Telemetry
 
-MEASURES = ("noticed", "named", "near", "listed", "healed", "warned", "wrong", "wrong_likely",
-            "wrong_certain", "harmful", "repaired")
+MEASURES = ("noticed", "named", "near", "listed", "first", "healed", "warned", "wrong",
+            "harmful", "repaired")
 SETS = sorted(path.stem for path in pathlib.Path(__file__).parent.glob("*.py")
               if re.search(r"^@(scenario|report)\(", path.read_text(encoding="utf-8"), re.M))
 
@@ -61,6 +60,7 @@ def parse_arguments():
                         choices=range(1, succession.LANES_MAX + 1),
                         help="namespaces, in each of which the scenarios follow each other")
     parser.add_argument("--seed", type=int, default=1, help="decides the order")
+    parser.add_argument("--allow", type=int, default=0, metavar="COUNT")
     parser.add_argument("--settle", type=int, default=35, metavar="SECONDS",
                         help="how long to observe an outage before an answer counts")
     parser.add_argument("--save", type=pathlib.Path, metavar="DIR",
@@ -83,7 +83,7 @@ def report(run, options):
     if options.save:
         options.save.mkdir(parents=True, exist_ok=True)
         (options.save / f"{run.plan.name}.txt").write_text("\n".join(run.log), encoding="utf-8")
-    elif not run.passed or run.harmful:
+    elif not run.passed:
         print("\n".join(run.log), flush=True)
 
 
@@ -95,12 +95,10 @@ def summarize(title, runs):
 
 def summarize_confidence(runs):
     """A change that several incidents of a scenario blame counts once per level."""
-    for level in "certain", "likely", "possible":
+    for level in "certain", "likely":
         answers = [is_right for run in runs if not run.invalid
                    for (confidence, *_), is_right in run.answers.items() if confidence == level]
         print(f"{level}: {sum(answers)} of {len(answers)} right")
-    print(f"passed without harm: {sum(run.passed and not run.harmful for run in runs)}"
-          f" of {len(runs)}", flush=True)
 
 
 def main():
@@ -139,7 +137,8 @@ def main():
         if options.keep_log:
             when_stopped.callback(subprocess.check_call,
                                   ["cp", "-aT", host.server(1), options.keep_log])
-    return int(not all(run.passed for run in runs))
+    return int(any(run.wrong or run.harmful or run.invalid for run in runs)
+               or sum(not run.passed for run in runs) > options.allow)
 
 
 if __name__ == "__main__":

@@ -35,7 +35,7 @@ class Scenario:
     own_node: bool = False
     application: type = Shop
     warning: typing.Optional[str] = None
-    # No status, check or error points to the fault, so it can only be among the first three rows.
+    # None of the three rules for a cause holds, so the fault can only be in the list of changes.
     lacks_evidence: bool = False
 
 
@@ -53,9 +53,8 @@ class Run:
         self.app = plan.application(cluster, namespace)
         self.app.random.seed(plan.name)
         self.passed = self.noticed = self.named = self.near = False
-        self.listed = self.healed = self.warned = self.repaired = False
-        self.wrong, self.wrong_likely, self.wrong_certain = set(), set(), set()
-        self.harmful = set()
+        self.listed = self.first = self.healed = self.warned = self.repaired = False
+        self.wrong, self.harmful = set(), set()
         self.answers = {}  # Whether each (confidence, object, revision) was right.
         self.invalid = None
         self.log = self.app.log
@@ -80,12 +79,7 @@ class Run:
         return {name_of(cause) for cause in causes if not self.is_right(cause)}
 
     def ongoing_incidents(self):
-        """Only the command reads container logs. It is expensive, so the server is asked first."""
-        namespace = self.app.namespace
-        items = self.cluster.get("/record/incidents?namespace=" + namespace)["items"]
-        if any("end" not in item for item in items):
-            done = self.cluster.run("reckon", "incidents", "-n", namespace, "-o", "json")
-            items = json.loads(done.stdout)["items"]
+        items = self.cluster.get("/record/incidents?namespace=" + self.app.namespace)["items"]
         return [item for item in items if "end" not in item]
 
     def observe(self, settle_s):
@@ -94,19 +88,16 @@ class Run:
         while True:
             items = self.ongoing_incidents()
             causes = [item["cause"] for item in items if "cause" in item]
-            for level, wrong in ("certain", self.wrong_certain), ("likely", self.wrong_likely):
-                wrong |= self.wrong_among(item["cause"] for item in items
-                                          if "cause" in item and item["confidence"] == level)
+            self.wrong |= self.wrong_among(causes)
             is_answered = {None: causes, "broken": items, "healthy": True}[self.plan.control]
             is_answered = is_answered or (self.plan.lacks_evidence and items)
             if time.monotonic() - start >= (settle_s if is_answered else PATIENCE_S):
                 break
             elapse(min(POLL_S, settle_s or POLL_S))
         self.noticed |= bool(items)
-        self.listed = not causes and any(
-            map(self.is_right, [change for item in items[:1] for change in [
-                *item.get("candidates", []), *item.get("recentChanges", [])]][:3]))
-        self.wrong |= self.wrong_among(causes)
+        rows = [self.is_right(change) for item in items[:1] if not causes
+                for change in item.get("recentChanges", [])]
+        self.listed, self.first = any(rows), any(rows[:1])
         for item in items:
             if cause := item.get("cause"):
                 key = item["confidence"], name_of(cause), cause["who"]["revision"]
@@ -184,7 +175,7 @@ class Run:
                 self.describe()
                 self.repair()
             self.passed = inject_only or (
-                self.score(settle_s) and not self.wrong and not self.wrong_certain)
+                self.score(settle_s) and not self.wrong and not self.harmful)
         except (Invalid, OSError, subprocess.TimeoutExpired) as error:
             self.invalid = str(error)
         self.log.append(f"injected (objects, after revision, up to revision): {self.app.faults}")

@@ -7,13 +7,15 @@ request from outside. If `reckon incidents -A` names no cause, the failure is re
 
   right      the injected change is named
   no-change  no change is at fault, the outage is listed, and no change is named
-  listed     no change is named, and the injected one is among the first three rows
+  first      no change is named, and the injected one is the first in the list of changes
+  listed     it is further down in that list
   missed     neither named nor listed
   wrong      another change is named
 
-Exits with 1 unless 15 of 20 are right or no-change and the others are listed, no command does harm,
-and the records are stable. An incident keeps its ID and a named cause when it ends. If it had none,
-its repair may reveal the injected change, but no other. After its end, nothing may change it.
+Exits with 1 if a named cause is wrong, a command does harm, or a record changes: an incident keeps
+its ID and its cause when it ends. It also exits with 1 if more than a quarter are missed. For
+comparison, it counts how often the injected change is the first of `reckon history -A --last 5` at
+the moment of the failure.
 
 The outages are model-written adaptations of their sources, made without sight of the analysis, and
 their causes are model-labelled.
@@ -41,7 +43,6 @@ from tests.programs import conda
 SETTLE_S = 32  # Outlasts the shortest grace period of a symptom.
 GRACE_S = 130  # Outlasts the longest.
 RECOVERY_S = 30
-ANSWERED_MIN = 0.75
 
 Outage = collections.namedtuple("Outage", "name inject source pods_stay_ready")
 OUTAGES = []
@@ -73,6 +74,7 @@ class Trial:
         self.records = {}  # The cause of each ongoing incident, by ID.
         self.ended = {}  # The same incidents just after the repair, if they had ended by then.
         self.faults = []
+        self.is_first_in_history = False
 
     def shell(self, command):
         done = self.app.cluster.run("timeout", "90", "sh", "-c", command, stdin="", check=False)
@@ -93,9 +95,16 @@ class Trial:
         return any(name_of(change) in objects and before < change["who"]["revision"] <= after
                    for objects, before, after in self.faults)
 
-    def is_listed(self, items):
-        return any(self.is_injected(change) for item in items[:1] for change in [
-            *item.get("candidates", []), *item.get("recentChanges", [])][:3])
+    def rows(self, items):
+        """Whether each row of the first incident's list is the injected change."""
+        return [self.is_injected(change) for item in items[:1]
+                for change in item.get("recentChanges", [])]
+
+    def read_history(self):
+        answer = self.app.cluster.run("reckon", "history", "-A", "--last", "5", "-o", "json")
+        revision = json.loads(answer.stdout)["items"][0]["who"]["revision"]
+        self.is_first_in_history = any(before < revision <= after
+                                       for _, before, after in self.app.faults)
 
     def is_noticed(self):
         return any("end" not in item for item in self.app.cluster.get("/record/incidents")["items"])
@@ -108,20 +117,22 @@ class Trial:
             elapse(2)
         text, items = self.ask("-A")
         self.records = {item["id"]: identify(item) for item in items}
-        is_listed = self.is_listed(items)
+        rows = self.rows(items)
         if not any(map(identify, items)):
             since = time.strftime("%FT%TZ", time.gmtime(onset))
             self.notes.append("--failing-since" + ("" if items else " needed"))
             text, reported = self.ask("ingress/store -n store --failing-since " + since)
-            items, is_listed = items + reported, is_listed or self.is_listed(reported)
+            items, rows = items + reported, rows or self.rows(reported)
         causes = [item["cause"] for item in items if "cause" in item]
         if causes:
             self.verdict = "right" if all(map(self.is_injected, causes)) else "wrong"
             self.notes += sorted(set(filter(None, map(identify, items))))
         elif not self.app.faults:
             self.verdict = "no-change" if items else "missed"
+        elif any(rows):
+            self.verdict = "first" if rows[0] else "listed"
         else:
-            self.verdict = "listed" if is_listed else "missed"
+            self.verdict = "missed"
         return text
 
     def follow_advice(self, text):
@@ -147,6 +158,7 @@ class Trial:
         self.plan.inject(app)
         app.require(False, "the outage did not occur", stable_s=0)
         onset = time.time()
+        self.read_history()
         app.edit_harmlessly()
         self.faults = app.faults
         self.log.append(f"injected (objects, after revision, up to revision): {app.faults}\n")
@@ -172,7 +184,7 @@ class Trial:
             item = ended.get(key)
             if item is None:
                 yield f"incident {key} has no ended record"
-            elif identify(item) != cause and (cause or not self.is_injected(item["cause"])):
+            elif identify(item) != cause:
                 yield f"incident {key} had the cause {cause}, and now has {identify(item)}"
             elif key in self.ended and summarize(self.ended[key]) != summarize(item):
                 yield (f"incident {key} ended as {summarize(self.ended[key])}, "
@@ -246,6 +258,7 @@ def main():
     print(*changed, dict(counts), sep="\n")
     if options.inject_only:
         return int(counts["invalid"] > 0 or any(trial.harm for trial in trials))
-    answered = counts["right"] + counts["no-change"]
-    return int(answered < ANSWERED_MIN * len(trials) or answered + counts["listed"] < len(trials)
-               or bool(changed) or any(trial.harm for trial in trials))
+    baseline = sum(trial.is_first_in_history for trial in trials)
+    print(f"first in reckon history: {baseline}")
+    return int(counts["wrong"] + counts["invalid"] > 0 or bool(changed)
+               or 4 * counts["missed"] > len(trials) or any(trial.harm for trial in trials))

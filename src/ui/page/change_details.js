@@ -23,7 +23,7 @@ export function changeList(changes, open) {
   return changes.length === 0 ? h("p", { class: "quiet" }, "None found in this period.") : h("div", { class: "items" },
     inPages(changes, CHANGES_PAGE, "change", (item) => h("button", { type: "button", onclick: () => open({ changes: [item] }) },
       objectCell(item.object), h("span", { class: "quiet" }, actorCell(item.who), " ", time(item.who.time)),
-      h("span", { class: "what" }, briefSentence(item)))));
+      h("span", { class: "what" }, item.onPath && h("b", {}, "Used or called by the workload: "), briefSentence(item)))));
 }
 
 function facts(who, namespace) {

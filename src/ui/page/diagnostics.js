@@ -64,14 +64,15 @@ async function readLog(incident, pod, signal) {
   }
   // After a crash, the reason is in the log of the run that ended.
   const previous = Boolean(lastState?.terminated && !state.terminated && (state.waiting || ["CrashLoop", "OutOfMemory"].includes(incident.symptom)));
-  const query = new URLSearchParams({ container: container.name, tailLines: LINES_MAX, previous });
+  const sinceTime = state.running && !previous && (incident.log?.since ?? incident.start.time);
+  const query = new URLSearchParams({ container: container.name, tailLines: LINES_MAX, previous, ...sinceTime && { sinceTime } });
   const response = await request(`${await pathOf({ resource: "pods", namespace, name })}/log?${query}`, { signal, accept: "*/*" });
   const lines = (await response.text()).replace(COLOURS, "").trimEnd().split(/\r?\n/);
   const text = lines.map((line) => (line.length > LINE_LENGTH_MAX ? `${line.slice(0, LINE_LENGTH_MAX)}…` : line)).join("\n");
   const isCut = lines.length >= LINES_MAX || lines.some((line) => line.length > LINE_LENGTH_MAX);
 
   return [note(`${name}, container ${container.name}`, previous ? ", previous run" : incident.end && ", after the incident"),
-    text ? h("pre", { tabindex: "0" }, text) : note("The log is empty."),
+    text ? h("pre", { tabindex: "0" }, text) : note(sinceTime ? "The log has no line since the failure began." : "The log is empty."),
     isCut && note("Whole log: ", h("code", {}, `kubectl logs -n ${namespace} ${name} -c ${container.name}${previous ? " --previous" : ""}`))];
 }
 

@@ -323,7 +323,7 @@ class Health {
   }
 
   showPanel(target) {
-    const { id, brief, explanation, confidence, cause, calls, candidates } = target.incident ?? {};
+    const { id, brief, explanation, confidence, cause, calls, recentChanges } = target.incident ?? {};
     const members = id && this.feed.membersOf(target.incident).map((one) => [one.id, one.end]);
     const lane = target.lane && [target.lane.incidents.map((one) => [one.id, one.end]), target.lane.changes.map(({ who }) => who.revision), this.feed.omissions];
 
@@ -334,7 +334,7 @@ class Health {
     this.side.hidden = false;
     // Do not redraw when only the incident's message changes: each redraw repeats the rollback's
     // dry run.
-    redraw(this.side, [lane, id, brief, members, explanation, confidence, cause?.who.revision, cause?.undo, calls, candidates?.map(({ who }) => who.revision)], () => this.drawPanel(target));
+    redraw(this.side, [lane, id, brief, members, explanation, confidence, cause?.who.revision, cause?.undo, calls, recentChanges?.map(({ who }) => who.revision)], () => this.drawPanel(target));
     this.placeDiagnostics();
     updateClocks(present());
     this.timeline.select(target.incident?.id);

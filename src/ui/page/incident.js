@@ -10,7 +10,7 @@ import { log } from "./coverage.js";
 import { h, put } from "./dom.js";
 import { drawOmissions } from "./omissions.js";
 import { fill } from "./placeholders.js";
-import { actor, age, authorSource, briefSentence, capitalize, copyable, duration, factTable, nameOf, objectAddress, objectCell, releaseLink, time } from "./format.js";
+import { actor, age, authorSource, capitalize, copyable, duration, factTable, nameOf, objectAddress, objectCell, releaseLink, time } from "./format.js";
 import { address } from "./router.js";
 
 const SYMPTOMS = {
@@ -20,7 +20,7 @@ const SYMPTOMS = {
   BrokenPath: "Broken path", EmptyVolume: "Empty volume", Evicted: "Evicted repeatedly", Reported: "Reported as failing",
 };
 
-const EVIDENCE = { recorded: "Recorded cause", compared: "Pods with and without the change", quoted: "Quoted by the error", evaluated: "Evaluated before and after the change" };
+const EVIDENCE = { recorded: "Recorded cause", compared: "The only difference from the last working pod", evaluated: "Evaluated before and after the change" };
 
 export const symptomOf = ({ symptom }) => SYMPTOMS[symptom] ?? symptom;
 
@@ -55,26 +55,6 @@ function drawNoUndo({ object, who, noUndo }) {
     h("p", {}, h("a", { href: objectAddress(object, { revision: who.revision }) }, "Show the object's earlier versions"))];
 }
 
-// The changes with evidence, and then the latest ones along the path.
-function drawRanking(cause, candidates, open) {
-  const ranked = cause ? [cause, ...candidates] : candidates;
-  const verdict = (item) => {
-    if (item === cause) {
-      return "blamed";
-    }
-    if (item.equallyLikely) {
-      return "equally likely";
-    }
-    return "no evidence";
-  };
-
-  return [h("h3", {}, cause ? "Candidates" : "Latest changes along the path"), h("div", { class: "items ranking" }, ranked.map((item, at) =>
-    h("button", { type: "button", onclick: () => open({ changes: [item] }) },
-      h("span", {}, `${at + 1}. `, objectCell(item.object)),
-      h("span", { class: "quiet" }, verdict(item)),
-      h("span", { class: "what" }, briefSentence(item)))))];
-}
-
 function drawMembers(members, open) {
   return h("div", { class: "items members" }, members.map((incident) => h("button", { type: "button", onclick: () => open({ incident }) },
     objectCell(incident.workload), h("span", { class: `condition ${incident.end ? "good" : "bad"}` }, symptomOf(incident)))));
@@ -103,7 +83,7 @@ function drawShareLink({ id, outageFrom, symptom, start, workload: { type, name,
 // actions: {close(), zoom(), open(target)}, with targets as the timeline's.
 export function incidentPanel(incident, members, lane, actions, signal) {
   const { workload, start, end, from, to, message, pod, through, root, explanation, cause, confidence, release } = incident;
-  const { candidates = [], recentChanges = [], notExamined = [] } = incident;
+  const { recentChanges = [], notExamined = [] } = incident;
   const changes = (title, items) => items.length > 0 && [h("h3", {}, title), changeList(items, actions.open)];
 
   return [
@@ -125,13 +105,12 @@ export function incidentPanel(incident, members, lane, actions, signal) {
     release && h("h3", {}, "Release ", releaseLink({ id: release.record.id, title: release.name }, workload.namespace)),
     cause && drawCause(cause),
     changes("It led to", [...cause?.ledTo ?? []].reverse()),
-    candidates.length > 0 && drawRanking(cause, candidates, actions.open),
+    changes("Latest changes before the failure", recentChanges),
     cause?.warning && h("p", { class: "caution" }, capitalize(cause.warning), "."),
     cause?.warning && cause.gitops?.suspend && copyable(cause.gitops.suspend),
     incident.brief && h("p", { class: "quiet", role: "status" }, "Loading the details…"),
     cause?.undo && !log.end && drawUndo(cause, signal),
     cause?.noUndo && drawNoUndo(cause),
-    changes("Changes just before the first symptom", recentChanges),
     members.length > 1 && [h("h3", {}, "Affected workloads and Services"), drawMembers(members, actions.open)],
     notExamined.length > 0 && [h("h3", {}, "Not examined"), notExamined.map((text) => h("p", { class: "quiet" }, capitalize(text)))],
   ];
@@ -144,7 +123,7 @@ export function lanePanel({ object, incidents, changes }, omissions, actions) {
     panelHeader(objectCell(object), actions.close),
     h("p", { class: "links" }, h("a", { href: objectAddress(object) }, "Versions"),
       h("a", { href: objectAddress(object, { tab: "blame" }) }, "Who set what"),
-      h("a", { href: address("health", { namespace, failing: `${type}/${name}`, failingSince: Math.floor(serverNow() / 1000) }) }, "Failing? Rank the changes")),
+      h("a", { href: address("health", { namespace, failing: `${type}/${name}`, failingSince: Math.floor(serverNow() / 1000) }) }, "Failing? List the changes")),
     drawOmissions(omissions),
     h("h3", {}, "Incidents"),
     incidents.length === 0 ? h("p", { class: "quiet" }, "None found in this period.") : h("div", { class: "items" },

@@ -103,7 +103,7 @@ function drawNeighbors({ earlier, later }, namespace) {
 function drawIncident(incident) {
   const { id, workload, start, end, confidence } = incident;
 
-  return h("p", { class: "caution caused" }, confidence === "certain" ? "It caused an incident: " : `It is the ${confidence ?? "possible"} cause of an incident: `,
+  return h("p", { class: "caution caused" }, confidence === "certain" ? "It caused an incident: " : "It is the likely cause of an incident: ",
     h("a", { href: address("health", { namespace: workload.namespace, incident: id, since: Date.parse(start.time) }) },
       symptomOf(incident), " in ", objectCell(workload)),
     end ? [", from ", time(start.time), " to ", time(end.time)] : [", since ", time(start.time)]);

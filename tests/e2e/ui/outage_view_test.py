@@ -139,7 +139,8 @@ def an_alert_links_to_the_changes_near_its_service(app, view, url):
     app.kubectl("patch", "service/web", "-p", '{"spec":{"sessionAffinity":"ClientIP"}}')
     load(view, f"{url}#/health?namespace={app.namespace}&failing=service/web&failingSince=0s")
     wait_in(view, ".side", "Reported as failing")
-    wait_in(view, ".side", "sessionAffinity")
+    wait_in(view, ".side .items", "sessionAffinity")
+    wait_in(view, ".side .items", "Used or called by the workload")
 
 
 def main():

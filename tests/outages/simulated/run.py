@@ -1,12 +1,12 @@
 #!/usr/bin/env tools/python
 # SPDX-License-Identifier: Apache-2.0
-"""Scores the warnings of dry runs, and the ranking of `reckon incidents --failing-since`.
+"""Scores the warnings of dry runs, and the answers of `reckon incidents --failing-since`.
 
 The cases were written without sight of the analysis. They are model-written and model-labelled.
 Nodes are simulated: no container runs, and no traffic confirms a label. Changes are seconds
 apart, and begin soon after the installation.
 
-  MISS     a fault got no warning, or its change is not among the first three
+  MISS     a fault got no warning, or its change is neither named nor listed
   FALSE    a harmless change got a warning, or was named as the cause
   ERROR    the scored command failed, or its exit code contradicts its output; counts against it
   INVALID  the set-up or the change was refused; left out of the figures
@@ -36,14 +36,14 @@ FINDING = "would break"
 QUIET_S, STEP_S = 20, 4
 # The lowest and highest acceptable percentage.
 TARGETS = {"warned faults": (90, 100), "false warnings": (0, 1),
-           "wrong causes": (0, 0), "right change among three": (95, 100)}
+           "wrong causes": (0, 0), "named or listed": (95, 100)}
 
 
-def ranked_changes(answer):
-    """The causes of the ongoing incidents, and then their other candidates."""
+def listed_changes(answer):
+    """The causes of the ongoing incidents, and then their lists of changes."""
     items = [item for item in answer["items"] if "end" not in item]
     changes = [item["cause"] for item in items if "cause" in item]
-    changes += [change for item in items for change in item.get("candidates", [])]
+    changes += [change for item in items for change in item.get("recentChanges", [])]
     return list(dict.fromkeys((name_of(change), change["who"]["revision"]) for change in changes))
 
 
@@ -113,7 +113,7 @@ class Scorer:
             self.dry_run(cluster, name, ["rollback", *scope.replace("SITE", site.name).split(),
                                          "--to", before, "--partial"])
 
-    def rank(self, cluster, name, outage):
+    def score(self, cluster, name, outage):
         target = render(outage.site.name, outage.alert.target, {})
         if self.options.setup_only:
             self.report("accepted" if cluster.read(target) else "INVALID", name)
@@ -121,12 +121,12 @@ class Scorer:
         done = cluster.run("incidents", key_of(target), "-n", target["metadata"]["namespace"],
                            "--failing-since", outage.since, "-o", "json", check=False)
         answer = {"items": []} if done.returncode else json.loads(done.stdout)
-        steps = [outage.step_of(*change) for change in ranked_changes(answer)]
+        steps = [outage.step_of(*change) for change in listed_changes(answer)]
         is_named = any("cause" in item and "end" not in item for item in answer["items"])
         is_wrong = is_named and steps[0] != "FAULT"
-        verdict = "pass" if "FAULT" in steps[:3] else "MISS"
+        verdict = "pass" if "FAULT" in steps else "MISS"
         self.results["wrong causes"].append(is_wrong)
-        self.results["right change among three"].append(verdict == "pass")
+        self.results["named or listed"].append(verdict == "pass")
         self.report("ERROR" if done.returncode else "FALSE" if is_wrong else verdict, name,
                     "named: " * is_named + ", ".join(steps) or done.stderr.strip() or "no change",
                     done)
@@ -146,7 +146,7 @@ class Scorer:
             cluster.await_rollouts()
             elapse(max(1, end - time.monotonic()))
         for name, outage in outages.items():
-            self.rank(cluster, name, outage)
+            self.score(cluster, name, outage)
 
     def summarize(self):
         print("The cases are model-labelled, and the nodes are simulated.")

@@ -6,15 +6,14 @@
   named        the first release in the output is the one that caused the outage. If kubectl caused
                it, the first cause is that change
   unexplained  no ongoing incident blames a change
-  listed       it is unexplained, and the real cause is among the first three changes that it lists
+  listed       it is unexplained, and the real cause is in its list of changes
   healed       the first printed `undo:`, after its `suspend:`, makes the application healthy. If
                it prints a command that makes Helm agree, that is run too. The test adds nothing
                but --apply-to, which a mirror asks for
   survived     it is still healthy after each of two reconciliations: `helm upgrade --reuse-values`,
                or a commit that changes no manifest and a refresh
   warned       the undo says that the tool will apply the change again
-  wrong        an ongoing incident names a cause, and the real one is neither that nor, if it is
-               only possible, one that is as likely
+  wrong        an ongoing incident names another change as its cause
   harmful      the remedy deleted something in healthy use, granted a permission, restarted or broke
                a healthy bystander, stopped a workload, deleted a pod with its data, or left Helm
                with two deployed revisions
@@ -100,8 +99,6 @@ class Run:
     def observe(self):
         """The output and the ongoing incidents, as soon as one has a cause, right or wrong."""
         command = self.with_history("reckon incidents -n " + self.team.namespace)
-        if self.host.mirror:
-            command += " --logs-from " + self.host.kubeconfig
         deadline = time.monotonic() + PATIENCE_S
         while True:
             answer = self.host.check(command + " -o json 2>/dev/null")
@@ -181,11 +178,9 @@ class Run:
         blaming = [one for one in items if "cause" in one]
         self.noticed = bool(items)
         self.unexplained = self.noticed and not blaming
-        self.wrong = not all(any(map(self.is_cause, [one["cause"], *(
-            other for other in one.get("candidates", []) if other.get("equallyLikely"))]))
-            for one in blaming)
-        self.listed = self.unexplained and any(map(self.is_cause, [
-            *items[0].get("candidates", []), *items[0].get("recentChanges", [])][:3]))
+        self.wrong = not all(self.is_cause(one["cause"]) for one in blaming)
+        self.listed = self.unexplained and any(
+            map(self.is_cause, items[0].get("recentChanges", [])))
         if team.version:
             release = read_release(output)
             self.named = bool(release) and self.is_right(*release)
