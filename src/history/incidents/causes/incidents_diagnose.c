@@ -199,11 +199,16 @@ static bool continues(
            incidents_is_in_effect(analysis->search, &origin->diagnosis->cause, own->onset.revision);
 }
 
-/* Whether the interval is no failure: a pod's short wait, or a rollout that led to a ready pod. */
+/* Whether the interval is no failure: a pod's short wait, or a rollout that led to a ready pod. A
+ * creation did so if it ended before the incident, however briefly its pods then ran. */
 static bool is_transient(const struct incident_analysis *analysis, const struct incident *interval)
 {
+    const bool has_started = interval->generation == 1 && interval->end.revision != 0 &&
+                             interval->end.revision < analysis->incident->start.revision;
+
     return interval->is_dropped &&
-           (interval->template.size > 0 || (interval->is_planned && analysis->was_ready));
+           (interval->template.size > 0 ||
+               (interval->is_planned && (analysis->was_ready || has_started)));
 }
 
 static struct incident *find_earlier(struct incident_analysis *analysis, const struct incident *own)

@@ -45,6 +45,26 @@ TEST_WITH(pods_that_are_evicted_again_and_again_are_an_incident, setup, teardown
     (void)expect_ended("data", item, last);
 }
 
+TEST_WITH(evictions_after_an_early_edit_are_not_blamed_on_the_creation, setup, teardown)
+{
+    db = (struct app){"data", "logs", "args: [serve]", "", .generation = 1, .pod = 1};
+    (void)put_deployment(&db,
+        "conditions: [{type: Available, status: 'False', reason: MinimumReplicasUnavailable}]");
+    put_pod(&db, "phase: Pending");
+    wait_s(4);
+    start(1);
+    report_readiness(&db, true);
+    (void)deploy(&db, "args: [debug]");
+    put_pod(&db, NULL);
+    for (int pod = 2; pod <= 4; pod++) {
+        start(pod);
+        wait_s(10);
+        (void)evict(pod);
+    }
+    assert_null(tree_at(list_incidents("data", false), "0.cause"));
+    expect_text(list_incidents("data", false), "0.symptom", "Evicted");
+}
+
 TEST_WITH(several_pods_that_are_evicted_once_are_no_incident, setup, teardown)
 {
     for (int pod = 2; pod <= 5; pod++) {
