@@ -185,13 +185,16 @@ static struct bytes cell_of(struct history_printer *writing, const struct doc *i
     }
 }
 
-/* "Warning: ..." for missing data, or "Note: ..." for what the report omits by design. */
+/* Whether data is missing, rather than omitted by design. */
+static bool is_warning(const struct doc *omission)
+{
+    return !TEXT_IS(omission, Omission.reason, "filter") &&
+           !TEXT_IS(omission, Omission.reason, "scope");
+}
+
 static struct bytes describe_omission(struct history_printer *writing, const struct doc *omission)
 {
-    const struct bytes reason = GET_TEXT(omission, Omission.reason);
-
-    return text_format(writing->tree.arena, "%s: %.*s.",
-        text_is(reason, "filter") || text_is(reason, "scope") ? "Note" : "Warning",
+    return text_format(writing->tree.arena, "%s: %.*s.", is_warning(omission) ? "Warning" : "Note",
         TEXT_OF(GET_TEXT(omission, Omission.message)));
 }
 
@@ -228,8 +231,22 @@ static void write_row(struct history_printer *writing, const struct column *colu
     text_table_end_line(&writing->table);
 }
 
-/* In CSV the omissions are in the last cell of the first row. That keeps them in the file, and adds
- * no rows. `prepare`, which may be NULL, replaces members of an item by the text of their cells. */
+static void write_warning_row(
+    struct history_printer *writing, const struct column *column, struct bytes notes)
+{
+    AUTO(buffer_deinit) struct buffer line = {.size_max = TEXT_TABLE_SIZE_MAX};
+
+    for (; column->title != NULL; column++) {
+        append_cell(writing, bytes_of_string(""), &line);
+    }
+    append_cell(writing, notes, &line);
+    text_table_add(&writing->table, buffer_bytes(&line));
+    text_table_end_line(&writing->table);
+}
+
+/* In CSV the omissions are in the last cell of the first row, which keeps them in the file. Only a
+ * warning gets a row of its own if there is none. `prepare`, which may be NULL, replaces members of
+ * an item by the text of their cells. */
 static void write_prepared(struct history_printer *writing, const struct column *columns,
     const struct doc *answer,
     struct doc (*prepare)(struct history_printer *writing, const struct doc *item))
@@ -237,6 +254,7 @@ static void write_prepared(struct history_printer *writing, const struct column 
     const struct doc *items = GET(answer, ChangesReport.items), *from = GET(answer, Report.from),
                      *to = GET(answer, Report.to), *omitted = GET(answer, Report.omitted);
     struct bytes notes = bytes_of_string("");
+    bool has_warning = false;
 
     if (!writing->is_continued) {
         (void)fprintf(stderr, "Period: %.*s (revision %lld) to %.*s (revision %lld)\n",
@@ -252,6 +270,7 @@ static void write_prepared(struct history_printer *writing, const struct column 
         if (is_csv(writing)) {
             notes = text_format(writing->tree.arena, "%.*s%s%.*s", TEXT_OF(notes),
                 notes.size > 0 ? " " : "", TEXT_OF(line));
+            has_warning |= is_warning(omission);
             shown_text_print(stderr, line, false);
             (void)fputs("\n", stderr);
         } else {
@@ -262,6 +281,9 @@ static void write_prepared(struct history_printer *writing, const struct column 
         const struct doc row = prepare != NULL ? prepare(writing, item) : *item;
 
         write_row(writing, columns, &row, INDEX_OF(item) == 0 ? notes : bytes_of_string(""));
+    }
+    if (has_warning && tree_count(items) == 0) {
+        write_warning_row(writing, columns, notes);
     }
 }
 
