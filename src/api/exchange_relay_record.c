@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "api/audit/audit.h"
+#include "api/audit/exchange_audit.h"
 #include "api/exchange_relay.h"
 #include "api/exchange_write_impl.h"
 #include "base/auto.h"
@@ -116,7 +117,8 @@ void exchange_relay_record_end(struct exchange *exchange)
         .resource = bytes_of_string(route->kind->plural),
         .subresource = bytes_of_string(route->subresource->name),
         .namespace = route->namespace,
-        .name = route->name};
+        .name = route->name,
+        .path = exchange_audit_proxy_path(exchange)};
     if (text_is(exchange->actor.method, "impersonation")) {
         event.credential = exchange->credential;
     }

@@ -241,6 +241,18 @@ static void restore_resource(const struct exchange *exchange, struct rbac_action
     }
 }
 
+struct bytes exchange_audit_proxy_path(struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+    struct bytes query = exchange->proxied, path;
+
+    return route_is_stream(route) && route->kind->builtin == KIND_NODE &&
+                   text_next(&query, '?', &path)
+               ? text_format(&exchange->arena, "/api/v1/nodes/%.*s/proxy%.*s", TEXT_OF(route->name),
+                     TEXT_OF(path))
+               : bytes_of(NULL, 0);
+}
+
 static void describe(struct exchange *exchange, struct audit_observation *event)
 {
     const struct route *route = &exchange->route;
@@ -259,7 +271,8 @@ static void describe(struct exchange *exchange, struct audit_observation *event)
     event->subresource = action.subresource;
     event->namespace = route->place == ROUTE_OBJECTS ? route->namespace : action.namespace;
     event->name = action.name;
-    event->path = action.resource.size == 0 ? exchange->url.path : bytes_of(NULL, 0);
+    event->path =
+        action.resource.size == 0 ? exchange->url.path : exchange_audit_proxy_path(exchange);
     if (event->refused != 0 && route->place == ROUTE_OBJECTS && route->verb == ROUTE_CREATE &&
         event->name.size == 0) {
         event->name = GET_TEXT(&exchange->doc, Object.metadata.name);

@@ -56,4 +56,8 @@ void exchange_audit_open(
 /* Record that the response may show these Secrets. An empty namespace or name stands for all. */
 void exchange_audit_secrets(struct exchange *exchange, struct bytes namespace, struct bytes name);
 
+/* The path of a request through nodes/proxy, which may name a pod; else empty. It lacks the query,
+ * which may have a command's arguments. */
+struct bytes exchange_audit_proxy_path(struct exchange *exchange);
+
 #endif

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/text_match.h"
 #include "base/try.h"
+#include "history/compliance/node_session.h"
 #include "history/replay/authors/impersonation.h"
 #include "history/replay/entries/marker.h"
 #include "history/replay/entries/status_delta.h"
@@ -33,8 +34,9 @@ struct search {
     struct history_request asked; /* Its credential is `id`. */
     char id[CREDENTIAL_ID_MAX + 1];
     struct ip address;
-    bool has_client;         /* A user, credential or address is asked for. */
-    struct buffer creations; /* Array of struct creation. */
+    bool has_client;             /* A user, credential or address is asked for. */
+    struct buffer creations;     /* Array of struct creation. */
+    struct node_session session; /* Of the current event; zeroed unless it is one. */
 };
 
 static void search_deinit(struct search *search)
@@ -230,7 +232,19 @@ static struct bytes describe(const struct search *search, const struct complianc
     }
     return event->request.reason.size > 0
                ? event->request.reason
-               : describe_command(search, event->work->arena, tree_at(map, "options.command"));
+               : describe_command(search, event->work->arena,
+                     search->session.node.size > 0 ? &search->session.command
+                                                   : tree_at(map, "options.command"));
+}
+
+static struct bytes detail_of(const struct search *search, const struct compliance_event *event)
+{
+    const struct bytes text = describe(search, event);
+
+    return search->session.node.size == 0
+               ? text
+               : text_format(event->work->arena, "%.*s%s(through node/%.*s)", TEXT_OF(text),
+                     text.size > 0 ? " " : "", TEXT_OF(search->session.node));
 }
 
 static struct doc make_row(const struct search *search, const struct compliance_event *event,
@@ -265,7 +279,7 @@ static struct doc make_row(const struct search *search, const struct compliance_
     if (request->last_ms > request->first_ms) {
         SET_FIELD(work, &row, ActivityItem.last, coverage_time(work, request->last_ms));
     }
-    SET_TEXT(work, &row, ActivityItem.detail, describe(search, event));
+    SET_TEXT(work, &row, ActivityItem.detail, detail_of(search, event));
     if (event->issued.id.size > 0) {
         SET_FIELD(work, &row, ActivityItem.credential, compliance_credential(work, event));
     }
@@ -289,9 +303,8 @@ static enum err add_row(struct search *search, const struct compliance_event *ev
                                      : ERR_NO_MEMORY;
 }
 
-static enum err on_event(void *data, const struct compliance_event *event)
+static enum err list_event(struct search *search, const struct compliance_event *event)
 {
-    struct search *search = data;
     struct compliance *compliance = search->compliance;
     const struct history_request *asked = &search->asked;
     const struct object_key key = key_of(&event->request);
@@ -323,6 +336,20 @@ static enum err on_event(void *data, const struct compliance_event *event)
         return ERR_OK;
     }
     return add_row(search, event, make_row(search, event, kind, name));
+}
+
+static enum err on_event(void *data, const struct compliance_event *event)
+{
+    struct search *search = data;
+    struct compliance_event of_pod;
+
+    search->session = (struct node_session){0};
+    if (event->operation != NULL || !text_is(event->request.subresource, "proxy")) {
+        return list_event(search, event);
+    }
+    of_pod = *event;
+    (void)node_session_find(event->work, &of_pod.request, &search->session);
+    return list_event(search, &of_pod);
 }
 
 /* -- The report -------------------------------------------------------------------------------- */

@@ -2,6 +2,7 @@
 """Cases of copy_test.py that send every request to a served copy, and to a mirror."""
 
 import contextlib
+import csv
 import json
 import pathlib
 import re
@@ -95,6 +96,10 @@ def every_route(cluster):
     cluster.extend()
     with cluster.serving() as copy:
         expect_answers(copy, operations)
+    report = cluster.command("audit", "activity", "--event", "session", "--since", "90d", "-o",
+                             "csv", "--data", cluster.copy).stdout
+    (row,) = csv.DictReader(report.splitlines())
+    expect("Warning" in row.pop("OMITTED") and not any(row.values()), "a CSV keeps its warning")
 
 
 def start_sessions(cluster):
@@ -111,6 +116,10 @@ def start_sessions(cluster):
         with cluster.connect() as server:
             server.fetch("GET", f"{path}?command=mysql&command={PASSWORD}&stdout=true",
                          headers=UPGRADE)
+    with cluster.connect() as server:
+        server.fetch("GET", "/api/v1/nodes/n/proxy/containerLogs/default/db/c")
+    wait_for("the request for logs is the pod's", lambda: re.search("log +pod/.*db", cluster.run(
+        1, "audit", "activity", "--event", "session", "-n", "default").stdout))
 
 
 def exec_arguments(cluster):
@@ -128,7 +137,8 @@ def exec_arguments(cluster):
     expect(events("--data", cluster.data(1)).count(PASSWORD) == 2, "so has an export")
     sessions = "audit", "activity", "--event", "session", "-o", "json"
     for access in ("--data", cluster.data(1)), ("--kubeconfig", cluster.folder + "/kubeconfig"):
-        cluster.command(*sessions, *access, says="mysql " + PASSWORD)
+        for way in '"', r" \(through node/n\)":
+            cluster.command(*sessions, "-n", "default", *access, says="mysql " + PASSWORD + way)
     wait_until_shipped(cluster, 1)
     cluster.extend()
     offline = "--offline", "--data", cluster.copy
