@@ -11,7 +11,6 @@ installed. Runs in a network namespace of its own. Needs root; exits 77 (ctest: 
 
 import hashlib
 import http.client
-import json
 import os
 import re
 import select
@@ -193,13 +192,12 @@ def commands_run(up):
 def commands_are_recorded(up):
     """Who ran what stands in the log, on every server; what may have been a secret can go."""
     entry = re.compile(r"^ *(\d+)  .* by admin from \S+\n  exec   /pods/default/web "
-                       r'{"command":\["echo","\(encrypted\)"\]', re.MULTILINE)
+                       r'{"command":\["echo"(?:,"\(encrypted\)"){3}\]', re.MULTILINE)
 
     def find():
-        return entry.search(up.run("log", "show", "--data", up.server(1), "--from", start))
+        return entry.search(up.run("log", "show", "--data", up.server(1), "--last", "50"))
 
-    start = str(json.loads(up.run("status", "--json", "--data", up.server(1)))["appliedIndex"] + 1)
-    up.k("exec", "web", "-c", "web", "--", "echo", "who was that", expect="who was that")
+    up.k("exec", "web", "-c", "web", "--", "echo", "who", "was", "that", expect="who was that")
     up.until(find, "it is in the log")
     up.until(lambda: '"reckon.dev/session-start":"%s"' % find().group(1) in up.run(
         "log", "show", "--data", up.server(1), "--verb", "exec"), "it has an end")
