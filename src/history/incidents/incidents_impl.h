@@ -103,10 +103,6 @@ bool incidents_is_at_limit(struct incident_search *search, bool is_reached, cons
 /* Whether the user may see that version of an object. */
 bool incidents_may_read(const struct incident_search *search, struct bytes key, uint64_t revision);
 
-/* Whether the user may see all objects of a kind in a namespace. */
-bool incidents_may_list(
-    struct incident_search *search, enum builtin kind, struct bytes namespace, uint64_t revision);
-
 /* A copy, and zeroed memory, that live as long as the result; empty or NULL after an error. */
 struct bytes incidents_copy_text(struct incident_search *search, struct bytes text);
 void *incidents_alloc(struct incident_search *search, size_t size);

@@ -123,7 +123,9 @@ static bool on_key(void *data, struct bytes key)
     const struct object_key parts = incidents_parts(key);
     const struct bytes namespace = past_scope_namespace(&parts);
 
-    if (namespace.size == 0 || text_is(namespace, "kube-system")) {
+    /* An IPAddress only repeats the change of its Service. */
+    if ((namespace.size == 0 && incidents_kind(key) != KIND_IP_ADDRESS) ||
+        text_is(namespace, "kube-system")) {
         collect(listing, (struct past_scope){.key = key}, listing->recent, false);
     }
     return listing->count < ROWS_MAX;

@@ -49,14 +49,6 @@ bool incidents_may_read(const struct incident_search *search, struct bytes key, 
            query->is_allowed(query->data, &(struct past_change){.key = key, .revision = revision});
 }
 
-bool incidents_may_list(
-    struct incident_search *search, enum builtin kind, struct bytes namespace, uint64_t revision)
-{
-    /* Test a dummy name, which no rule that is restricted by resourceNames will grant. */
-    return incidents_may_read(
-        search, incidents_key(kind, namespace, bytes_of_string("-"), &search->scratch), revision);
-}
-
 struct bytes incidents_copy_text(struct incident_search *search, struct bytes text)
 {
     const uint8_t *copy = text.size == 0 ? NULL : arena_copy(search->tree.arena, text);
