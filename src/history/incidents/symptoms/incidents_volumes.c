@@ -363,7 +363,8 @@ static enum err on_workload_change(void *data, const struct past_change *change)
     uint64_t deleted = change->revision;
 
     if (before == NULL && incidents_kind(change->key) == KIND_STATEFUL_SET) {
-        before = replaced = incidents_replaced(search, change->key, change->revision, &deleted);
+        replaced = incidents_replaced(search, change->key, change->revision, &deleted);
+        before = replaced;
     }
     if (before == NULL || change->after == NULL ||
         !text_contains(object_peek_value(before, "spec", NULL), "Claim") ||

@@ -12,8 +12,14 @@ static void start(int pod)
 
 static uint64_t evict(int pod)
 {
+    char now[TIMESTAMP_SIZE + 1];
+
     db.pod = pod;
-    put_pod(&db, "phase: Failed, reason: Evicted, message: the volume is too large");
+    timestamp_write(past.time_ms, now);
+    put_pod(&db, FORMAT("phase: Failed, reason: Evicted, message: the volume is too large, "
+                        "containerStatuses: [{name: main, state: {terminated: {exitCode: 137, "
+                        "startedAt: '%s', finishedAt: '%s'}}}]",
+                     db.started, now));
     return past.revision_next - 1;
 }
 
