@@ -90,7 +90,6 @@ void agent_routes_update(struct agent *agent)
     struct bytes key;
     uint32_t cursor = 0;
     size_t count = 0;
-    bool has_own = false;
 
     if (agent->is_routing || !agent->is_network_ready || !reflector_is_synced(agent->routes)) {
         agent->are_routes_due = true;
@@ -99,7 +98,6 @@ void agent_routes_update(struct agent *agent)
     routes = arena_alloc_array(&arena, NETWORK_ROUTES_MAX, sizeof *routes);
     while (routes != NULL && reflector_next(agent->routes, &cursor, &key, &node_route)) {
         if (text_is(key, agent->options.name)) {
-            has_own = true;
             continue;
         }
         if (count + 3 + SERVICE_RANGES > NETWORK_ROUTES_MAX) {
@@ -112,7 +110,6 @@ void agent_routes_update(struct agent *agent)
         count += add_route(&arena, node_route, FIELD(NodeRoute.podCIDR6), FIELD(NodeRoute.address6),
             &routes[count]);
     }
-    node_set_routed(agent->node, has_own);
     for (int i = 0; i < SERVICE_RANGES && routes != NULL; i++) {
         const struct ip_network *range = &agent->range.networks[i];
         if (range->base.size > 0) {

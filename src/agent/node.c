@@ -39,7 +39,6 @@ struct node {
     unsigned conflicts; /* Of status updates, in a row. */
     char unready_text[TEXT_MAX];
     char runtime_fault[TEXT_MAX];
-    bool lacks_route;
     char isolation[2 * TEXT_MAX];
     bool knows_children;
     unsigned skipped; /* Confinement steps. */
@@ -85,7 +84,6 @@ static void fill_facts(struct node *node, struct node_doc_facts *out_facts)
         .unready_text = unready_text(node),
         .releases_pods = node->releases_pods,
         .isolation = node->isolation,
-        .lacks_route = node->lacks_route,
         .wall_ms = env_wall_ms(node->options.env)};
 }
 
@@ -548,17 +546,6 @@ void node_set_isolated(struct node *node, const char *text)
 {
     (void)snprintf(node->isolation, sizeof node->isolation, "%s", text);
     node_hurry(node);
-}
-
-void node_set_routed(struct node *node, bool has_route)
-{
-    const bool is_lost = !has_route && !node->lacks_route;
-
-    node->lacks_route = !has_route;
-    if (is_lost && node->is_registered && node->options.flags != NULL &&
-        node->options.flags->has_cloud_provider) {
-        node_hurry(node);
-    }
 }
 
 void node_set_children(struct node *node, unsigned skipped_steps, const char *failed)

@@ -78,9 +78,6 @@ void node_set_runtime_fault(struct node *node, const char *text);
 /* Why this node's pods reach no other node's; "": they do. Copied. */
 void node_set_isolated(struct node *node, const char *text);
 
-/* Whether the cluster has a NodeRoute for this node. */
-void node_set_routed(struct node *node, bool has_route);
-
 /* Publish the steps of enum confinement_step that children have skipped, and the text of
  * child_health_write(). Until the first call, the Node keeps the values of an earlier agent. */
 void node_set_children(struct node *node, unsigned skipped_steps, const char *failed);

@@ -35,7 +35,6 @@ struct node_doc_facts {
     const char *unready_text; /* Why not. */
     bool releases_pods;       /* It shuts down, and its pods may be replaced on other nodes. */
     const char *isolation;    /* Why its pods reach no other node's; NULL or "": they do. */
-    bool lacks_route;         /* The cluster has no NodeRoute for it. */
     uint64_t wall_ms;
 };
 

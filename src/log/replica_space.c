@@ -65,7 +65,7 @@ void replica_space_note(struct remote *remote, uint16_t features)
     } else if ((features & MESSAGE_TAKES_CLEANUP) != 0) {
         remote->lowest_priority = WRITE_CLEANUP;
     } else {
-        remote->lowest_priority = WRITE_PRIORITIES; /* Also a server before 0.10.0. */
+        remote->lowest_priority = WRITE_PRIORITIES;
     }
 }
 

@@ -379,21 +379,19 @@ def reasons_are_recorded_and_redacted(shell):
     assert "hunter2" not in shell.run("log export").stdout
 
 
-def a_server_without_summaries_causes_no_warning(shell):
-    """The script stands in for kubectl and a server of 0.10.0."""
+def a_parameter_that_the_server_ignores_is_an_error(shell):
+    """The script stands in for kubectl and an older server."""
     kubectl = shell.folder / "older" / "kubectl"
     kubectl.parent.mkdir()
     kubectl.write_text("""#!/bin/sh
-        for name in brief grep; do
-            case "$*" in *$name=*) echo "Warning: ignored the unknown parameter: $name" >&2; esac
-        done
+        case "$*" in *grep=*) echo "Warning: ignored the unknown parameter: grep" >&2; esac
         echo "Warning: another one" >&2
         echo '{"items": [], "coverage": {"complete": true}}'
         """)
     kubectl.chmod(0o755)
     shell.login, path = [], "%s:%s" % (kubectl.parent, os.environ["PATH"])
     errors = shell.run("history -A", PATH=path).stderr
-    assert "brief" not in errors and "Warning: another one" in errors, errors
+    assert "Warning: another one" in errors, errors
     assert "ignored the parameter grep" in shell.run("history -A --grep x", 1, PATH=path).stderr
 
 
@@ -566,7 +564,7 @@ def main():
                          a_tenant_sees_only_its_part_of_a_release,
                          a_claimed_initiator_comes_with_its_writer,
                          reasons_are_recorded_and_redacted, times_are_local,
-                         a_server_without_summaries_causes_no_warning,
+                         a_parameter_that_the_server_ignores_is_an_error,
                          a_terminal_has_one_spelling_of_an_object,
                          a_terminal_gets_a_pager_and_colour, proofs_take_revisions_and_edited_files,
                          purge_shows_and_erases_the_revision, incidents_start_with_a_list,

@@ -68,14 +68,10 @@ static void add(struct tree *tree, struct doc *list, const char *type, struct do
     tree_append(tree, list, entry);
 }
 
-/* Whether the list is a cloud controller manager's, which would undo any addition. Servers of
- * 0.10.0 make no route without an InternalIP. */
+/* Whether the list is a cloud controller manager's, which would undo any addition. */
 static bool is_left_alone(const struct node_doc_facts *facts, const struct doc *node)
 {
-    const bool needs_route = facts->lacks_route && GET_TEXT(node, Node.spec.podCIDR).size > 0;
-
-    return has_cloud_provider(facts) && !needs_route &&
-           GET_COUNT(node, Node.status.addresses) > 0 &&
+    return has_cloud_provider(facts) && GET_COUNT(node, Node.status.addresses) > 0 &&
            text_is(agent_address_in(agent_address_list(node), AGENT_ADDRESS_ANY), facts->address);
 }
 

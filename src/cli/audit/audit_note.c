@@ -41,10 +41,6 @@ enum err audit_note_send(struct console *console, struct admin_action action, st
     TRY(doc_msgpack_encode(action.annotations.type == DOC_OBJECT ? &action.annotations : &none,
         DOC_WALK_AS_IS, &arguments));
     err = console_ask(console, VERB_RECORD, buffer_bytes(&arguments), on_recorded, NULL, &failure);
-    if (err == ERR_UNSUPPORTED) {
-        (void)fprintf(stderr, "Warning: the server is too old to record this in the audit log.\n");
-        return ERR_OK;
-    }
     return err == ERR_OK
                ? err
                : error_set(error, err, "cannot record this in the audit log: %s", failure.text);

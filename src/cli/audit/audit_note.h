@@ -11,7 +11,7 @@
 #include "cli/console.h"
 #include "server/audit/admin_log.h"
 
-/* A server of release 0.10.0 cannot record anything, which only causes a warning. */
+/* Record `action` in the audit log, or fail. */
 MUST_USE enum err audit_note_send(
     struct console *console, struct admin_action action, struct error *error);
 

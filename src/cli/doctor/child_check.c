@@ -9,18 +9,6 @@
 
 #define RUNTIME_PREFIX "reckon://"
 
-enum { FIRST_MINOR = 10 }; /* 0.10.0 is the first release with the annotation. */
-
-static bool reports_children(struct bytes version)
-{
-    struct bytes major, minor;
-    uint64_t number;
-
-    return text_next(&version, '.', &major) && text_next(&version, '.', &minor) &&
-           text_read_uint(minor, &number) &&
-           (!text_is(major, RUNTIME_PREFIX "0") || number >= FIRST_MINOR);
-}
-
 static void add_pulls(struct child_check_pulls *pulls, struct bytes name, struct bytes annotation)
 {
     const uint32_t slow = child_health_read_count(annotation, CHILD_HEALTH_SLOW_PULLS);
@@ -46,8 +34,7 @@ void child_check_add(struct child_check *check, struct bytes name, const struct 
     if (!text_begins(version, RUNTIME_PREFIX)) {
         return;
     }
-    if (!reports_children(version) || ready == NULL ||
-        TEXT_IS(ready, NodeCondition.status, "Unknown")) {
+    if (ready == NULL || TEXT_IS(ready, NodeCondition.status, "Unknown")) {
         check->unknown++;
         return;
     }
@@ -128,9 +115,8 @@ void child_check_report(const struct child_check *check, doctor_finding_fn on_fi
         on_finding(data, &delay);
     }
     if (check->unknown > 0) {
-        (void)snprintf(unknown, sizeof unknown,
-            "unknown on %u of %u nodes, whose agent is silent or older than 0.10.0", check->unknown,
-            check->unknown + check->known);
+        (void)snprintf(unknown, sizeof unknown, "unknown on %u of %u nodes, whose agent is silent",
+            check->unknown, check->unknown + check->known);
         append(&working, working.text[0] == '\0' ? "" : "; ", unknown);
     }
     if (working.text[0] != '\0') {

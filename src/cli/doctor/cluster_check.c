@@ -11,15 +11,13 @@
 typedef bool (*member_check_fn)(
     const struct member_survey *survey, uint32_t i, struct doctor_finding *out_finding);
 
-/* A refused server cannot record an upgrade, so OLDEST_PEER is not enough: see port_guard.c. */
 static bool check_version(
     const struct member_survey *survey, uint32_t i, struct doctor_finding *out_finding)
 {
     const struct replica_member *member = &survey->asked->replica.members[i];
 
-    *out_finding = (struct doctor_finding){.name = "members",
-        .state = member->is_connected ? DOCTOR_WARNING : DOCTOR_ERROR,
-        .next = "reckon version --cluster"};
+    *out_finding = (struct doctor_finding){
+        .name = "members", .state = DOCTOR_ERROR, .next = "reckon version --cluster"};
     (void)snprintf(out_finding->text, sizeof out_finding->text,
         "server %" PRIu64 " last ran %s, which is too old: upgrade it to " RECKON_VERSION
         " and start it, or run reckon member remove %" PRIu64,
@@ -238,18 +236,6 @@ void cluster_check_servers(
     }
     finding = judge_writes(survey);
     on_finding(data, &finding);
-}
-
-void cluster_check_versions(
-    const struct member_survey *survey, doctor_finding_fn on_finding, void *data)
-{
-    for (uint32_t i = 0; i < survey->asked->replica.members_count; i++) {
-        struct doctor_finding finding;
-
-        if (survey->asked->replica.members[i].is_connected && check_version(survey, i, &finding)) {
-            on_finding(data, &finding);
-        }
-    }
 }
 
 static bool check_destination(

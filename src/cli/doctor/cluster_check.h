@@ -17,11 +17,6 @@
 void cluster_check_servers(
     const struct member_survey *survey, doctor_finding_fn on_finding, void *data);
 
-/* Report the servers that are connected although they last ran a version that is too old.
- * cluster_check_servers() reports those that are not connected. */
-void cluster_check_versions(
-    const struct member_survey *survey, doctor_finding_fn on_finding, void *data);
-
 /* Warn if the cluster, or one of its servers, has no continuous backup. */
 void cluster_check_backup(
     const struct member_survey *survey, doctor_finding_fn on_finding, void *data);

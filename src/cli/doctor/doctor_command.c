@@ -370,7 +370,6 @@ static enum err check_cluster(struct console *console, struct report *report, st
     check_fork(fork, report);
     member_survey_take(console, &record, &survey);
     cluster_check_servers(&survey, print_finding, report);
-    cluster_check_versions(&survey, print_finding, report);
     retention_check_run(&record, env_wall_ms(console->env), print_finding, report);
     check_quota(&record.replica.state, report);
     memory_check_run(&survey, print_finding, report);

@@ -256,27 +256,11 @@ static enum err build_query(struct query_run *query_run, const char *range, cons
 
 /* -- Running the query ------------------------------------------------------------------------- */
 
-/* A server that sends no coverage also ignores unknown parameters without a warning. One that does
- * not know `brief` sends the values, from which the same summaries follow. One that has no pages
- * for reports sends a whole report, or fails. */
+/* A server that sends no coverage also ignores unknown parameters without a warning. */
 static enum err query_into(struct query_run *query_run, struct arena *arena, struct doc *out_answer)
 {
-    struct history_request *request = &query_run->question.request;
-    const char *route = query_verb_name(query_run->question.verb);
-    const bool starts_report =
-        query_verb_is_report(query_run->question.verb) && text_is(request->continue_, "start");
-    enum err err = kubectl_call_history(
-        &query_run->call, route, request, arena, out_answer, &query_run->error);
-
-    if (err == ERR_UNSUPPORTED && (request->brief || starts_report)) {
-        request->brief = false;
-        request->continue_.size = starts_report ? 0 : request->continue_.size;
-        request->expand = (struct bytes){0};
-        query_run->error = (struct error){0};
-        err = kubectl_call_history(
-            &query_run->call, route, request, arena, out_answer, &query_run->error);
-    }
-    TRY(err);
+    TRY(kubectl_call_history(&query_run->call, query_verb_name(query_run->question.verb),
+        &query_run->question.request, arena, out_answer, &query_run->error));
     return HAS(out_answer, CoveredResult.coverage)
                ? ERR_OK
                : version_skew_fail("the server", &query_run->error);

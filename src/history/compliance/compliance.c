@@ -147,8 +147,5 @@ enum err compliance_run(const struct query_question *question,
         coverage_point(tree, compliance.to.revision, compliance.to.time_ms));
     SET_FIELD(tree, out_result, ChangesReport.omitted, compliance.notes);
     SET_FIELD(tree, out_result, ChangesReport.items, compliance.items);
-    if (question->request.except_releases.size > 0) {
-        SET_FIELD(tree, out_result, ChangesReport.filtered, doc_bool(true));
-    }
     return tree->err;
 }

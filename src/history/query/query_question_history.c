@@ -163,9 +163,6 @@ enum err query_question_run_history(
     if (range.count > 0) {
         SET_FIELD(&tree, out_result, HistoryResult.range, range);
     }
-    if (request->grep.size > 0 || request->label_selector.size > 0) {
-        SET_FIELD(&tree, out_result, HistoryResult.filtered, doc_bool(true));
-    }
     TRY(tree.err);
     return request->release.size == 0 ? query_question_check_subject(run, out_result) : ERR_OK;
 }

@@ -492,7 +492,6 @@ enum err query_question_list_releases(
     reference.revision = 0;
     TRY(list_spans(&list, &reference));
     SET_FIELD(&list.tree, &answer, HistoryResult.items, list.items);
-    SET_FIELD(&list.tree, &answer, HistoryResult.filtered, doc_bool(true));
     if (list.has_more) {
         SET_FIELD(&list.tree, &answer, HistoryResult.more, doc_bool(true));
         coverage->reads.stop =

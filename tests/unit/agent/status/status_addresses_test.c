@@ -48,23 +48,6 @@ TEST(with_a_cloud_provider_it_fills_in_only_a_new_node)
     assert_addresses(cloud, "10.0.0.1", "", "[" OWN "," OWN6 "," NAME "]");
 }
 
-TEST(a_node_whose_pods_have_no_route_gets_an_internal_ip)
-{
-    const struct kubelet_flags cloud = {.has_cloud_provider = true};
-    const struct node_doc_facts facts = {
-        .name = "n1", .address = "10.0.0.1", .flags = &cloud, .lacks_route = true};
-    static const char *const expected[] = {"[" EXTERNAL "]", "[" OWN "," EXTERNAL "," NAME "]"};
-
-    for (int has_pods = 0; has_pods < 2; has_pods++) {
-        const struct doc list = status_addresses_of(yaml_doc_tree(), &facts,
-            yaml_doc("{metadata: {annotations: {" AGENT_ADDRESS_ANNOTATION ": 10.0.0.1}}, "
-                     "spec: {podCIDR: '%s'}, status: {addresses: [" EXTERNAL "]}}",
-                has_pods ? "10.244.0.0/24" : ""));
-
-        yaml_doc_assert(&list, expected[has_pods]);
-    }
-}
-
 static void assert_annotations(struct kubelet_flags flags, const char *expected)
 {
     const struct node_doc_facts facts = {

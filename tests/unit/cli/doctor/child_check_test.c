@@ -31,11 +31,9 @@ TEST(nothing_is_called_fine_on_a_node_that_does_not_report)
 
     add_and_report(&check, "a", "containerd://1.6.0", "True", "");
     assert_int_equal(count, 0);
-    add_and_report(&check, "b", "reckon://0.9.0", "True", "");
     add_and_report(&check, "c", "reckon://0.10.0", "Unknown", "");
     assert_int_equal(count, 1);
-    assert_string_equal(
-        findings[0].text, "unknown on 2 of 2 nodes, whose agent is silent or older than 0.10.0");
+    assert_string_equal(findings[0].text, "unknown on 1 of 1 nodes, whose agent is silent");
 }
 
 TEST(each_kind_is_reported_with_its_worst_node)
