@@ -5,14 +5,16 @@
     rolling_test.py RECKON [OLD]
 
 In each mix of versions, every server leads once, and the commands of both versions work with both.
-Afterwards every server must have all acknowledged writes, and an intact log. Finally, a server of
-the previous release joins, as in a downgrade.
+Afterwards every server must have all acknowledged writes, and an intact log. Before the level
+rises, a server of the previous release joins, as in a downgrade.
 """
 
+import itertools
 import json
 import subprocess
 import sys
 import threading
+import uuid
 
 from tests.aged.cluster import Cluster, eventually, fetch
 from tests.aged.record import NAMESPACE, RESOURCES, encode, put
@@ -96,6 +98,18 @@ def check_writes(cluster, writers):
             expect(json.loads(eventually(fetch, client, path))["data"] == data, path)
 
 
+def check_annotations(cluster):
+    """Whichever version has encrypted them, every server serves their text."""
+    notes = {"note": "hunter2", "original": '{"password": "hunter2"}'}
+    for writer, data in itertools.product(cluster.servers, ({}, {"a": "YQ=="})):
+        name = "annotated-" + uuid.uuid4().hex
+        eventually(cluster.client(writer).ask, "POST", NAMESPACE + "secrets", {
+            "metadata": {"name": name, "annotations": notes}, "data": data}, (201, 409))
+        for reader in cluster.servers:
+            secret = eventually(fetch, cluster.client(reader), NAMESPACE + "secrets/" + name)
+            expect(json.loads(secret)["metadata"]["annotations"] == notes, secret)
+
+
 def upgrade(cluster, old):
     cluster.programs[cluster.new_machine()] = old
     cluster.grow_from(1)
@@ -103,13 +117,17 @@ def upgrade(cluster, old):
     for writer in writers:
         writer.start()
     wait_for_writes(cluster, writers)
-    for number in cluster.servers:
+    while cluster.programs:
+        number = min(cluster.programs)
         print("upgrading server %d" % number, flush=True)
         cluster.stop(number)
         del cluster.programs[number]
         wait_for_writes(cluster, writers)
         cluster.start(number)
         wait_for_writes(cluster, writers)
+        if number == 2:
+            cluster.add_server(old)
+        check_annotations(cluster)
         if cluster.programs:
             lead_in_turn(cluster, writers)
             check_commands(cluster, old, number)
@@ -131,7 +149,6 @@ def main():
         wait_for("all servers report the new version", lambda: {
             one["version"] for one in cluster.query(1, "version", "--cluster")[0]["servers"]
         } == {version}, retry_on=())
-        cluster.add_server(old)
         cluster.renew_credentials()
         check_writes(cluster, writers)
         cluster.wait_until_intact()

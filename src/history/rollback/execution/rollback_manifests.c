@@ -15,17 +15,22 @@
 #include "state/mirror.h"
 #include "state/object_doc.h"
 
-static bool lacks_values(const struct rollback_step *step, const struct doc *object)
+static bool has_digest(const struct doc *values)
 {
-    const struct doc *data = step->kind->builtin == KIND_SECRET ? GET(object, Secret.data) : NULL;
-
-    for (uint32_t i = 0; i < tree_count(data); i++) {
-        if (data->members[i].value.type == DOC_STRING &&
-            text_begins(doc_bytes(&data->members[i].value), MIRROR_OMITTED)) {
+    for (uint32_t i = 0; i < tree_count(values); i++) {
+        if (values->members[i].value.type == DOC_STRING &&
+            text_begins(doc_bytes(&values->members[i].value), MIRROR_OMITTED)) {
             return true;
         }
     }
     return false;
+}
+
+static bool lacks_values(const struct rollback_step *step, const struct doc *object)
+{
+    return step->kind->builtin == KIND_SECRET &&
+           (has_digest(GET(object, Secret.data)) ||
+               has_digest(GET(object, Secret.metadata.annotations)));
 }
 
 /* A recreated owner gets a new UID in the source cluster, so a reference to the old UID would get
