@@ -22,6 +22,17 @@ enum {
     BARRIER_SHARE = 4  /* It leaves all but this part of a shorter timeout to the query. */
 };
 
+void exchange_memory_charge(struct exchange *exchange, struct memory_user *user, size_t cost)
+{
+    struct exchange_memory *memory = &exchange->memory;
+
+    memory_user_hold(memory->user, MEMORY_REQUESTS, &memory->held, 0);
+    memory_user_hold(memory->user, MEMORY_CONNECTIONS, &memory->cost, 0);
+    memory_user_release(&memory->user);
+    memory->user = memory_user_ref(user);
+    memory_user_hold(user, MEMORY_CONNECTIONS, &memory->cost, cost);
+}
+
 void exchange_release(struct exchange *exchange)
 {
     exchange_memory_charge(exchange, NULL, 0);

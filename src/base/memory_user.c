@@ -162,9 +162,12 @@ bool memory_user_must_disconnect(const struct memory_user *user)
 
 size_t memory_user_count_connections(struct memory_user *user, int change)
 {
-    return user == NULL
-               ? 0
-               : ((user->group != NULL ? user->group : user)->connections += (size_t)change);
+    struct memory_user *owner = user != NULL && user->group != NULL ? user->group : user;
+
+    if (owner == NULL) {
+        return 0;
+    }
+    return atomic_fetch_add(&owner->connections, (size_t)change) + (size_t)change;
 }
 
 static void describe(const struct memory_user *user, struct memory_report *report)

@@ -88,8 +88,13 @@ class Client:
     def close(self):
         self.connection.close()
 
-    def open(self, method, path, body=None, media=None, headers=None):
-        """Send a request, and return the response before its body is read.
+    def open(self, *request, **options):
+        """Send a request as begin() does, and return the response before its body is read."""
+        self.begin(*request, **options)
+        return self.await_response()
+
+    def begin(self, method, path, body=None, media=None, headers=None):
+        """Send a request, and do not wait for the response.
 
         A body that is not bytes is sent as JSON. `media` is its type; the default for PATCH is a
         merge patch. A header with the value None is left out.
@@ -105,6 +110,12 @@ class Client:
         try:
             self.connection.request(method, path, body, {
                 name: value for name, value in headers.items() if value is not None})
+        except ERRORS:
+            self.close()
+            raise
+
+    def await_response(self):
+        try:
             self.response = self.connection.getresponse()
         except ERRORS:
             self.close()

@@ -45,17 +45,6 @@ void exchange_memory_verify(struct exchange *exchange, exchange_memory_fn on_ver
     }
 }
 
-void exchange_memory_charge(struct exchange *exchange, struct memory_user *user, size_t cost)
-{
-    struct exchange_memory *memory = &exchange->memory;
-
-    memory_user_hold(memory->user, MEMORY_REQUESTS, &memory->held, 0);
-    memory_user_hold(memory->user, MEMORY_CONNECTIONS, &memory->cost, 0);
-    memory_user_release(&memory->user);
-    memory->user = memory_user_ref(user);
-    memory_user_hold(user, MEMORY_CONNECTIONS, &memory->cost, cost);
-}
-
 void exchange_memory_write_metrics(const struct exchange *exchange, struct metric_text *text)
 {
     struct memory_report report;

@@ -60,7 +60,7 @@ class Write:
 
     def check(self, path, client):
         """Read the response. Returns whether the server has called it current."""
-        response = client.connection.getresponse()
+        response = client.await_response()
         text = response.read().decode(errors="replace")
         end = LOG_END.search(text + str(response.headers.get_all("Warning")))
         what = "%s after revision %d: %d %.500s" % (path, self.revision, response.status, text)
@@ -76,7 +76,7 @@ class Write:
 
     def check_rollback(self, client):
         """The register has that state already, so a rollback from a stale one would change it."""
-        response = client.connection.getresponse()
+        response = client.await_response()
         text = response.read().decode()
         expect(response.status in (503, 504) or
                (response.status == 200 and not json.loads(text).get("changes")),
@@ -94,11 +94,11 @@ def ask(group, victim, writer, fault, heals_first=False):
         faults.enter_context(fault)
         write = Write(group, writer)
         for path, client in zip(write.questions(), clients):
-            client.connection.request("GET", path)
-        clients[-1].connection.request("POST", "/record/rollback", json.dumps({
+            client.begin("GET", path)
+        clients[-1].begin("POST", "/record/rollback", {
             "to": write.revision,
             "objects": [{"type": "configmap", "namespace": "default", "name": "register"}],
-        }), {"Content-Type": "application/json"})
+        })
         if heals_first:
             faults.close()
         with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
