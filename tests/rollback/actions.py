@@ -36,9 +36,6 @@ class Actions:
         self.operator, self.issuer, self.balancer = (
             cluster.service_account(name, name + "/v1")
             for name in ("widget-operator", "cert-manager", "balancer"))
-        # The real program also writes the status of its Certificates.
-        cluster.patch(Key("ServiceAccount", "kube-system", "cert-manager"),
-                      metadata={"annotations": {"reckon.dev/operator": "true"}})
         self.record = Record(cluster, self.operator)
         common = catalog.common() + [catalog.Template(
             {"kind": "Namespace", "metadata": {"name": name}}) for name in NAMESPACES]
@@ -220,9 +217,13 @@ class Actions:
         self.record.add("an operator adopts %s" % (key,), is_by_operator=True)
 
     def renew(self, namespace):
-        """Like cert-manager: a Secret without an owner reference."""
-        key = Key("Secret", namespace, RENEWED)
-        self.apply_secret(self.issuer, "cert-manager-certificates-issuing", key,
+        """Like cert-manager: a Secret without an owner reference, and a status."""
+        key, manager = Key("Secret", namespace, RENEWED), "cert-manager-certificates-issuing"
+        self.cluster.patch(
+            Key("Namespace", "", "kube-system"), self.issuer, "/status?fieldManager=" + manager,
+            status={"conditions": [
+                {"type": "Issued", "status": "True", "message": "%d" % next(self.serial)}]})
+        self.apply_secret(self.issuer, manager, key,
                           {"annotations": {"cert-manager.io/certificate-name": "web"}},
                           "kubernetes.io/tls", ["tls.crt", "tls.key"])
         self.record.add("an operator renews %s" % (key,), is_by_operator=True)

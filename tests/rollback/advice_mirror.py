@@ -171,3 +171,23 @@ def breakage_in_the_source(user):
     user.expect_exists(service)
     user.repeat_with(r"to accept that, add (\S+)")
     user.wait(service, lambda one: one is None)
+
+
+@follows(needs_mirror=True)
+def wait_for_the_source(user):
+    def report(status):
+        user.cluster.patch(widget, subresource="/status",
+                           status={"conditions": [{"type": "Ready", "status": status}]})
+
+    user.create(DEFINITION.kind, DEFINITION.name)
+    user.wait(user.key("Widget", ""))
+    widget = user.create("Widget", "main")
+    report("False")
+    good = user.mark(DEFINITION, widget)
+    user.cluster.patch(widget, spec={"instances": 7})
+    user.mark(widget)
+    user.reckon("rollback", widget, "--to", good, "--timeout 1", apply_to(user), fails=True)
+    user.printed("(Not ready: widget/main .*: Ready=False)")
+    report("True")
+    user.mark(widget)
+    user.reckon("rollback", widget, "--to", good, "--wait", apply_to(user))
