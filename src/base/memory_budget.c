@@ -11,7 +11,7 @@
 /* Parts of the budget. */
 enum {
     SMALL_HOLDER_SHARE = 64,
-    SMALL_ACCOUNT_SHARE = 24, /* An account below this is not stopped for others. */
+    SMALL_ACCOUNT_SHARE = 12, /* An account below this is not stopped for others. */
     SCARCE_EXCESS_SHARE = 16,
     RESERVE_EXCESS_SHARE = 8,
     SPENT_EXCESS_SHARE = 4
@@ -132,10 +132,9 @@ enum err memory_account_check(void)
             MEMORY_SPENT) {
         return ERR_OK;
     }
-    /* Alone, it could have two thirds. Small accounts are always present, so a retry would not help
-     * one that needs nearly that. */
-    account->failure =
-        used > budget / 3 * 2 - budget / SMALL_ACCOUNT_SHARE ? ERR_TOO_BIG : ERR_TOO_MANY;
+    /* Alone, it could have two thirds. Something else is always present, so a retry would not help
+     * an account that needs nearly that. */
+    account->failure = used > budget / 8 * 5 ? ERR_TOO_BIG : ERR_TOO_MANY;
     /* The task is about to free its memory, so the others need not stop too. */
     memory_user_hold(account->user, MEMORY_HISTORY, &account->held, 0);
     return account->failure;

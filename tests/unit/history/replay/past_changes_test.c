@@ -357,6 +357,6 @@ TEST_WITH(a_backward_walk_keeps_few_large_versions_at_a_time, begin, end)
     for (int i = 0; i < 60; i++) {
         newest = history_rig_edit(&rig, "a", i % 2 == 0 ? "{'n': [1, 1]}" : "{'n': [1, 2]}");
     }
-    assert_int_equal(walk_back_within(32 << 20, newest), ERR_OK);
-    assert_int_equal(walk_back_within(8 << 20, newest), ERR_TOO_BIG);
+    assert_int_equal(walk_back_within(48 << 20, newest), ERR_OK);
+    assert_int_equal(walk_back_within(12 << 20, newest), ERR_TOO_BIG);
 }
