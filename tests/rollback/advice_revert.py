@@ -133,3 +133,28 @@ def wait_for_a_custom_resource(user):
         user.printed("(Not ready: widget/main .*: Ready=False)")
     report("True")
     user.reckon("rollback", widget, "--to", good, "--wait")
+
+
+@follows("you may not list some of them")
+def session_of_a_tenant(user):
+    def write(session, *keys):
+        for key in keys:
+            user.cluster.client.ask("PATCH", user.cluster.path(key), {"data": {"colour": session}},
+                                    headers={"Kubectl-Session": session})
+        return "reckon rollback --session %s -n %s --kubeconfig %s" % (
+            session, user.namespace.name, user.kubeconfig(user.account))
+
+    lister = user.create("ClusterRole", "namespace-lister", rules=[
+        {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["list"]}])
+    for kind, role in (("RoleBinding", "cluster-admin"), ("ClusterRoleBinding", "reckon:past"),
+                       ("ClusterRoleBinding", "reckon:rollback"),
+                       ("ClusterRoleBinding", lister.name)):
+        user.create(kind, user.namespace.name + role, subjects=[user.account._asdict()],
+                    roleRef={"kind": "ClusterRole", "name": role})
+    user.run(write("own", user.settings))
+    user.expect_restored()
+    theirs = user.settings._replace(namespace="default", name="not-the-tenants")
+    user.cluster.create(theirs)
+    user.run(write("wider", user.settings, theirs), fails=True)
+    expect(theirs.name not in user.output, "the hidden object is not named")
+    expect(user.cluster.find(user.settings)["data"] == {"colour": "wider"}, "nothing has changed")

@@ -167,12 +167,14 @@ static bool check_session(struct exchange *exchange, const struct found_change *
             TEXT_OF(GET_TEXT(request, RollbackRequest.session)),
             found->omission.size > 0 ? ", but " : "", TEXT_OF(found->omission));
     }
-    if (found->omission.size > 0) {
+    /* The coverage of a query for one namespace says nothing of the others. */
+    if (found->omission.size > 0 || found->is_hidden) {
         return exchange_reject(exchange, 409, "Conflict",
             "nothing was changed: the command may have further changes, because %.*s. To "
             "revert the changes that reckon history --session lists, name their objects and "
             "give --to and --until",
-            TEXT_OF(found->omission));
+            TEXT_OF(found->omission.size > 0 ? found->omission
+                                             : bytes_of_string("you may not list some of them")));
     }
     return found->objects.count <= ROLLBACK_OBJECTS_MAX ||
            exchange_reject(exchange, 413, "RequestEntityTooLarge",
