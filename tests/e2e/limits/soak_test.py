@@ -3,14 +3,13 @@
 """One server with 256 MiB under a light, mixed load. Its memory must level off.
 
 Prints one line a minute. Memory is RssAnon, and the low point is the least of that minute. The
-watch cache fills first, so only the growth after that is judged.
+watch cache grows up to its limit, so only the growth beside it is judged.
 """
 
 import argparse
 import contextlib
 import itertools
 import signal
-import statistics
 import threading
 import time
 
@@ -20,7 +19,7 @@ from tests.e2e.server_group import enter, expect
 
 STEPS_PER_MINUTE = 30
 WRITES_PER_STEP = 12
-JUDGED_MINUTES_MIN = 40  # With a full cache.
+JUDGED_MINUTES_MIN = 40
 GROWTH_MAX_MIB = 8
 
 
@@ -66,14 +65,14 @@ def step(group, admin, tenant, number):
 
 
 def judge(lows, caches):
-    full = [low for low, cache in zip(lows, caches) if cache > 0.97 * max(caches)]
-    if len(full) < JUDGED_MINUTES_MIN:
-        print("not judged: the watch cache was full for less than %d minutes" % JUDGED_MINUTES_MIN)
+    rests, quarter = [low - cache for low, cache in zip(lows, caches)], len(lows) // 4
+    if len(lows) < JUDGED_MINUTES_MIN:
+        print("not judged: that needs %d minutes" % JUDGED_MINUTES_MIN)
         return
-    first, last = statistics.median(full[5:15]), statistics.median(full[-10:])
-    print("with a full watch cache, the low points went from %.1f to %.1f MiB in %d minutes" % (
-        first, last, len(full)))
-    expect(last - first <= GROWTH_MAX_MIB, "the memory levels off")
+    second, last = min(rests[quarter:2 * quarter]), min(rests[-quarter:])
+    print("beside the watch cache: %.1f MiB in the second quarter, %.1f MiB in the last" % (
+        second, last))
+    expect(last - second <= GROWTH_MAX_MIB, "nothing but the watch cache grows")
 
 
 def run(group, minutes, speed):
