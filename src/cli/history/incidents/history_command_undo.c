@@ -89,7 +89,7 @@ static enum err read_undo(struct undoing *undoing, const struct doc *cause)
     struct arguments *arguments = &undoing->arguments;
     const struct doc *request = GET(cause, IncidentCause.undo.request);
     const struct bytes release = GET_TEXT(request, RollbackRequest.release);
-    const int64_t revision = GET_INT(cause, IncidentCause.who.revision);
+    const int64_t revision = GET_INT(request, RollbackRequest.revision);
 
     if (arguments->release && release.size == 0) {
         return error_set(&undoing->error, ERR_INVALID,
@@ -105,8 +105,7 @@ static enum err read_undo(struct undoing *undoing, const struct doc *cause)
         return ERR_OK;
     }
     if (!GET_BOOL(request, RollbackRequest.onlyGone)) {
-        if (GET_COUNT(request, RollbackRequest.objects) != 1 ||
-            GET_INT(request, RollbackRequest.to) != revision - 1) {
+        if (revision == 0) {
             return error_set(&undoing->error, ERR_INVALID,
                 "the undo is neither a revert nor an undelete: run its command yourself");
         }

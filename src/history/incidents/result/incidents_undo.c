@@ -42,8 +42,7 @@ static struct doc describe_undo(
         command = tree_format(
             tree, "reckon revert %llu %.*s", (unsigned long long)cause->revision, TEXT_OF(name));
         SET_FIELD(tree, &request, RollbackRequest.objects, objects);
-        SET_FIELD(tree, &request, RollbackRequest.to, doc_uint(cause->revision - 1));
-        SET_FIELD(tree, &request, RollbackRequest.until, doc_uint(cause->revision));
+        SET_FIELD(tree, &request, RollbackRequest.revision, doc_uint(cause->revision));
     }
     SET_FIELD(tree, &undo, IncidentUndo.command, command);
     SET_FIELD(tree, &undo, IncidentUndo.request, request);

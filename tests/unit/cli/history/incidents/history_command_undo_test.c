@@ -31,8 +31,7 @@ static int undo(const char *members, const char *offer, const char *flag)
     char answer[1024];
 
     (void)snprintf(answer, sizeof answer,
-        "{\"coverage\":{},%s\"items\":[{\"id\":\"1\",\"cause\":{\"who\":{\"revision\":9},%s}}]}",
-        members, offer);
+        "{\"coverage\":{},%s\"items\":[{\"id\":\"1\",\"cause\":{%s}}]}", members, offer);
     kubectl_paper_answer(&paper, answer, 0);
     return reckon_rig_run(&rig, "incidents", "-n", "shop", "--undo", "1", "--yes", flag, NULL);
 }
@@ -44,7 +43,7 @@ static void expect_refusal(int code, const char *why)
     assert_non_null(strstr(kubectl_paper_words(&paper), "get --raw /record/incidents"));
 }
 
-#define REVERT "\"undo\":{\"request\":{\"objects\":[{}],\"to\":8,\"until\":9}}"
+#define REVERT "\"undo\":{\"request\":{\"objects\":[{}],\"revision\":9}}"
 
 TEST_WITH(a_cause_without_an_undo_says_why, setup, teardown)
 {
@@ -64,7 +63,6 @@ TEST_WITH(a_revision_is_no_release, setup, teardown)
 TEST_WITH(no_other_command_of_a_server_is_run, setup, teardown)
 {
     static const char *const offers[] = {"\"undo\":{\"command\":\"kubectl uncordon n1\"}",
-        "\"undo\":{\"request\":{\"objects\":[{},{}],\"to\":8,\"until\":9}}",
         "\"undo\":{\"request\":{\"objects\":[{}],\"to\":7,\"until\":9}}"};
 
     for (size_t i = 0; i < sizeof offers / sizeof offers[0]; i++) {

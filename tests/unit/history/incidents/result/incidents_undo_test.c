@@ -50,7 +50,7 @@ TEST_WITH(an_edit_is_reverted, setup, teardown)
 
     replace_pod(&db, false);
     expect_text(expect_undo(change, FORMAT("reckon revert %d deployment/db -n data", (int)change)),
-        "cause.undo.request", FORMAT("\"to\":%d,\"until\":%d", (int)change - 1, (int)change));
+        "cause.undo.request", FORMAT("\"revision\":%d", (int)change));
 }
 
 TEST_WITH(a_deleted_object_is_undeleted, setup, teardown)
