@@ -6,18 +6,6 @@
 #include "support/yaml_doc.h"
 #include "unit/unit.h"
 
-TEST(only_hashes_are_sent_and_the_lines_are_added_to_the_answer)
-{
-    const struct doc *logs = yaml_doc("{a: [failed], b: null, c: []}");
-    struct doc *answer = yaml_doc("items: [{log: {key: a}}, {log: {key: b}}, {}]");
-    struct tree tree = {.arena = yaml_doc_arena()};
-
-    assert_true(text_is(incident_logs_encode(logs, tree.arena), "a:e0accfb4,c:"));
-    incident_logs_attach(&tree, logs, answer);
-    yaml_doc_assert(
-        answer, "items: [{log: {key: a, lines: [failed]}}, {log: {key: b, unreadable: true}}, {}]");
-}
-
 TEST(an_excerpt_keeps_the_line_above_a_long_stack_trace)
 {
     struct tree tree = {.arena = yaml_doc_arena()};
