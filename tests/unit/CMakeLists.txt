@@ -26,13 +26,22 @@ string(JOIN "|" separate ${counting} "/(unpack_linux|dns_holder_linux|up_host_li
     "^agent/confinement/child(_service)?_linux$"
     "^(security/jwt_faults|agent/network/conntrack_linux|agent/volumes/volume_disk_linux_race)$"
     "^(agent/runtime/watch_linux|agent/shutdown/node_shutdown|base/compression|log/desk)$"
-    "^agent/network/bridge_linux_port$"
+    "^agent/network/bridge_linux_port$" "^history/rollback/check/rollback_check_rules$"
     "^server/(history/(log_indexer|snapshot_writer)_host|repair/backup_rebuilder)$")
 # The functions that such a test replaces with WRAP().
 set(wraps_agent/network/bridge_linux_port rtnetlink_set_filter)
 set(wraps_api/history/exchange_rollback_growth rollback_plan rollback_plan_id secret_open)
 set(wraps_controllers/roster_growth
     object_map_get object_map_next object_doc_of reactor_touch reconcile_run)
+set(wraps_history/rollback/check/rollback_check_rules rollback_claim_lost_volume
+    rollback_claim_plan_newer rollback_claim_plan_templates rollback_claim_rescue
+    rollback_claim_restore rollback_claim_undelete rollback_definitions_review
+    rollback_exclude_fields rollback_exclusion rollback_filter_skips rollback_find_stale_pods
+    rollback_job_keep_generated rollback_job_undelete rollback_keeps_find rollback_node_restore
+    rollback_releases_review rollback_replicas_keep rollback_replicas_limit
+    rollback_service_keep_assigned rollback_service_reallocate rollback_stuck_pods_find
+    rollback_stuck_pods_find_remaining rollback_swap_choose rollback_token_review
+    rollback_volume_restore rollback_volume_undelete)
 set(wraps_log/desk hello_encode)
 set(wraps_server/history/log_indexer_host past_host_submit log_indexer_draft log_indexer_store)
 set(wraps_server/history/snapshot_writer_host

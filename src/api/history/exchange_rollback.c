@@ -306,6 +306,9 @@ static void on_predicted(struct exchange *exchange)
 {
     const struct exchange_rollback *rollback = exchange->past.back.rollback;
 
+    if (!exchange_rollback_check_result(exchange)) {
+        return;
+    }
     if ((exchange->is_dry_run || rollback->batch == NULL) &&
         (rollback->simulation != NULL || rollback->stage == STAGE_PREDICTED)) {
         start_breakage(exchange);
@@ -383,10 +386,6 @@ static void simulate(struct exchange *exchange)
     }
     err = rollback_consequences_find(&rollback->plan, exchange->past.back.then,
         rollback_simulation_outcome(rollback->simulation));
-    if (err == ERR_OK) {
-        err = rollback_filter_report_deleted(&rollback->plan, &rollback->scan.history.excluded,
-            rollback->now, rollback_simulation_outcome(rollback->simulation)->settled);
-    }
     if (err == ERR_OK && rollback->batch != NULL) {
         err = rollback_consequences_of_new_pods(
             &rollback->plan, rollback_simulation_outcome(rollback->simulation));

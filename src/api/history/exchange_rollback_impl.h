@@ -270,6 +270,9 @@ bool exchange_rollback_check_point(struct exchange *exchange);
 
 /* -- exchange_rollback_partial.c --------------------------------------------------------------- */
 
+/* Compare the predicted end state with the request, and add a line for each difference. */
+bool exchange_rollback_check_result(struct exchange *exchange);
+
 /* Whether a line of the plan is a part that cannot be done, and whether any line is. */
 bool exchange_rollback_is_unmet(
     const struct exchange_rollback *rollback, const struct rollback_consequence *line);

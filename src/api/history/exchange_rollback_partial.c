@@ -6,8 +6,45 @@
 #include "api/history/exchange_rollback_impl.h"
 
 #include "base/text_match.h"
+#include "history/rollback/check/rollback_check.h"
 #include "schema/builtin.h"
 #include "schema/history/history_field.h"
+
+/* An apply and a fork's plan have no target in the past. The other plans that this leaves out are
+ * refused, or are one entry of several. */
+static bool reaches_its_end(const struct exchange_rollback *rollback)
+{
+    return rollback->batch == NULL && rollback->changes.type == DOC_NULL &&
+           rollback->plan.refused == 0 &&
+           (rollback->stage == STAGE_PREDICTED ||
+               (rollback->part.has_step == NULL &&
+                   !rollback_has_verb(&rollback->plan, ROLLBACK_REPLACE)));
+}
+
+bool exchange_rollback_check_result(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct rollback_source source = exchange_rollback_source(exchange);
+    const struct route route = exchange->route;
+    const struct view *end = rollback->now;
+    enum err err;
+
+    if (!reaches_its_end(rollback)) {
+        return true;
+    }
+    if (rollback->stage == STAGE_PREDICTED) {
+        end = rollback_sequence_view(&rollback->prediction.sequence);
+    } else if (rollback->simulation != NULL) {
+        end = rollback_simulation_outcome(rollback->simulation)->settled;
+    }
+    source.now = rollback->now;
+    err = rollback_check(&rollback->plan, &source, rollback->scopes, &rollback->options, end);
+    exchange->route = route;
+    if (err != ERR_OK) {
+        exchange_rollback_fail(exchange, err);
+    }
+    return err == ERR_OK;
+}
 
 /* Whether the request is for certain changes, and not for the state of a namespace or cluster. An
  * automatic rollback keeps by rule only what would take data with it. */

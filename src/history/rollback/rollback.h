@@ -11,6 +11,7 @@
  *   kinds/       adjusts the steps where old content would do harm: a claim must keep its volume,
  *                and a finished Job must not run again.
  *   prediction/  runs the controllers on a copy of the planned state, and lists what they do.
+ *   check/       compares the predicted end state with the request.
  *   execution/   decides when an automatic rollback starts, and turns a plan into manifests for a
  *                mirror's source. It also holds a rollback of several entries to its plan.
  *                src/api/history authorizes and commits a plan.
@@ -21,8 +22,8 @@
  * - Only what users asked for is restored. A status, an allocated address or a renewed key
  *   describes the world outside the log, which does not go back with it.
  * - What a controller manages is left to it, because it derives that again from the restored owner.
- * - Every other difference that a user or tool made gets a step or a ROLLBACK_KEEPS line. These
- *   lines come from comparing the result with the target, so no rule can skip a change silently.
+ * - Every other difference makes the result partial. The check finds it without the rules, so a
+ *   rule that is wrong or missing cannot lead to a false success.
  * - The prediction uses the real controllers, because a second model of them would drift, and a
  *   deletion that it missed could destroy a volume.
  * - Planning is pure, so no plan is stored. Any server can plan again, to check the ID of a dry run

@@ -125,10 +125,23 @@ void rollback_claim_restore(struct rollback_planner *planner,
     SET_FIELD(tree, claim, PersistentVolumeClaim.spec, spec);
 }
 
+/* The volume of the target's claim, which may have been bound only later. Empty if it had none. */
+static struct bytes former_volume(
+    const struct rollback_planner *planner, const struct rollback_subject *subject)
+{
+    const struct bytes named = GET_TEXT(&subject->was, PersistentVolumeClaim.spec.volumeName);
+    const struct object *last = named.size == 0 && subject->then != NULL &&
+                                        !rollback_is_same_uid(subject->then, subject->now)
+                                    ? rollback_history_last(planner->source->history, subject->then)
+                                    : NULL;
+
+    return last != NULL ? object_peek_text(last, "spec", "volumeName") : named;
+}
+
 struct bytes rollback_claim_lost_volume(
     struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    struct bytes old = GET_TEXT(&subject->was, PersistentVolumeClaim.spec.volumeName);
+    struct bytes old = former_volume(planner, subject);
     struct bytes current = GET_TEXT(&subject->is, PersistentVolumeClaim.spec.volumeName);
     struct object_owner owner;
     struct rollback_trash trash;
@@ -235,13 +248,14 @@ struct bytes rollback_claim_attach(struct rollback_planner *planner,
 {
     struct tree *tree = planner->tree;
     struct bytes uid = GET_TEXT(&subject->was, Object.metadata.uid);
-    struct bytes named = GET_TEXT(&subject->was, PersistentVolumeClaim.spec.volumeName);
-    /* If the claim was still pending, look for a volume that was provisioned for it later. */
+    struct bytes named = former_volume(planner, subject);
+    /* The log may lack its binding. A provisioned volume is named after the claim's UID. */
     struct bytes name = named.size > 0 ? named : text_format(tree->arena, "pvc-%.*s", TEXT_OF(uid));
     struct doc volume, old_volume, name_doc = doc_string(name);
     const struct object *object = read_volume(tree, planner->source->now, name, &volume);
     const struct object *old = read_volume(tree, planner->source->then, name, &old_volume);
-    bool is_own = named.size == 0 || is_bound_to(&old_volume, uid) || is_bound_to(&volume, uid);
+    bool is_own = !HAS(&subject->was, PersistentVolumeClaim.spec.volumeName) ||
+                  is_bound_to(&old_volume, uid) || is_bound_to(&volume, uid);
     const struct rollback_trash trash =
         rollback_trash_find(tree, planner->source, &subject->was, name);
 

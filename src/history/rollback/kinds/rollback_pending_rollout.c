@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "base/try.h"
 #include "controllers/lookup.h"
+#include "history/rollback/prediction/rollback_simulation.h"
 #include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
@@ -15,9 +16,11 @@
 enum { SCRATCH_MAX = 64 << 20 };
 
 struct waiting {
-    bool lacks_node;   /* A pod fits on no node. */
-    bool is_refused;   /* A ReplicaSet cannot create a pod. */
-    bool is_advancing; /* A pod is terminating, which frees room and quota. */
+    const struct view *now;
+    bool has_failed_node; /* A pod is on a node that is not ready. */
+    bool lacks_node;      /* A pod fits on no node. */
+    bool is_refused;      /* A ReplicaSet cannot create a pod. */
+    bool is_advancing;    /* A pod is terminating, which frees room and quota. */
 };
 
 const char *rollback_pending_rollout_obstacle(
@@ -57,6 +60,10 @@ static enum err examine(const struct object *member, struct waiting *waiting)
         return ERR_OK;
     }
     TRY(object_doc_of(member, kind, 0, &scratch, &doc));
+    if (kind->builtin == KIND_POD && rollback_simulation_is_on_failed_node(waiting->now, member)) {
+        waiting->has_failed_node = true;
+        return ERR_OK;
+    }
     waiting->is_advancing |= kind->builtin == KIND_POD && rollback_is_terminating(member);
     waiting->is_refused |= condition_is_true(&doc, "ReplicaFailure");
     waiting->lacks_node |=
@@ -96,7 +103,7 @@ enum err rollback_pending_rollout_report(struct rollback *plan, const struct vie
 {
     const struct object_key key = lookup_key(workload);
     const struct schema_kind *kind = object_doc_kind(&key);
-    struct waiting waiting = {0};
+    struct waiting waiting = {.now = now};
     const char *obstacle = NULL;
 
     TRY(examine_all(now, workload, &waiting));
@@ -105,6 +112,8 @@ enum err rollback_pending_rollout_report(struct rollback *plan, const struct vie
     } else if (waiting.lacks_node && HAS(pod, Pod.spec.nodeName) &&
                !changes_kind(plan, KIND_NODE)) {
         obstacle = "a new pod fits on no node";
+    } else if (waiting.has_failed_node && kind->builtin != KIND_DEPLOYMENT) {
+        obstacle = "one of its pods is on a node that is not ready";
     }
     if (obstacle != NULL && !waiting.is_advancing) {
         return rollback_add_unmet(plan, kind, &key,

@@ -12,6 +12,7 @@
 #include "history/replay/authors/authorship.h"
 #include "history/rollback/scope/rollback_managers.h"
 #include "schema/field/field.h"
+#include "state/object_doc.h"
 #include "state/registry/type_registry.h"
 
 /* Whether the step gives a Helm record the status that it had at the target. */
@@ -242,6 +243,20 @@ static enum err add_beliefs(struct rollback_planner *planner, const struct objec
     return planner->tree->err;
 }
 
+static enum err add_hook_runs(struct rollback *plan, const struct rollback_history *history)
+{
+    FOR_EACH (run, history != NULL ? &history->release.runs : NULL) {
+        struct rollback_consequence line = {.effect = ROLLBACK_WARNS,
+            .why = bytes_of_string("this hook has run, and what it changed, such as a database, "
+                                   "is not reverted")};
+
+        TRY(object_key_decode(doc_bytes(run), &line.key));
+        line.kind = object_doc_kind(&line.key);
+        TRY(line.kind != NULL ? rollback_add_consequence(plan, &line) : ERR_OK);
+    }
+    return ERR_OK;
+}
+
 enum err rollback_releases_review(struct rollback_planner *planner)
 {
     AUTO(object_map_deinit) struct object_map planned = {0}; /* As far as Helm's records go. */
@@ -266,6 +281,7 @@ enum err rollback_releases_review(struct rollback_planner *planner)
             TRY(review_record(planner, &planned, i));
         }
     }
+    TRY(add_hook_runs(planner->rollback, history));
     /* A plan with pending lookups is made again, and the warnings look nothing up. */
     return history != NULL && rollback_history_is_pending(history) ? ERR_OK
                                                                    : add_beliefs(planner, &planned);

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Pods that keep a reverted template, because settings, a quota or full nodes stop the rollout. */
+/* Pods that keep a reverted template, because settings, a quota or nodes stop the rollout. */
 #include "history/rollback/prediction/rollback_consequences_impl.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "base/text_match.h"
 #include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/execution/rollback_health.h"
+#include "history/rollback/scope/rollback_owner.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
@@ -298,6 +300,71 @@ static enum err examine_return(const struct search *search, const struct rollbac
         bytes_of_string("it would lack pods, because they exceed a quota"));
 }
 
+/* Whether the pod's workload gets a new pod, or loses this one, only once a failed node returns. */
+static bool awaits_failed_node(const struct rollback_outcome *outcome, const struct object *pod)
+{
+    const struct object *stalled = rollback_version_in(outcome->stalled, pod);
+    const struct object *top = rollback_owner_top(outcome->before, pod);
+    const struct object *without = rollback_version_in(outcome->stalled, top);
+    const struct object *with = rollback_version_in(outcome->settled, top);
+
+    if (!rollback_is_same_uid(pod, stalled) || !rollback_is_deleted_in(outcome->settled, pod)) {
+        return false;
+    }
+    return !rollback_is_terminating(stalled) ||
+           (with != NULL && without != NULL &&
+               object_peek_int(without, "status", "readyReplicas") <
+                   object_peek_int(with, "status", "readyReplicas"));
+}
+
+static enum err add_stalled(
+    struct rollback *plan, const struct rollback_outcome *outcome, const struct object *workload)
+{
+    struct rollback_consequence line = {.effect = ROLLBACK_KEEPS,
+        .keep = ROLLBACK_KEEP_UNMET,
+        .why = bytes_of_string("its rollout would wait for a node that is not ready")};
+    const struct object *pod;
+    struct view_list pods;
+
+    lookup_list(&pods, outcome->before, KIND_POD, lookup_key(workload).namespace);
+    while ((pod = view_list_next(&pods)) != NULL) {
+        if (rollback_owner_top(outcome->before, pod) == workload &&
+            rollback_simulation_is_on_failed_node(outcome->before, pod)) {
+            line.why = text_format(plan->tree.arena,
+                "its rollout would wait for pod %.*s, whose node %.*s is not ready",
+                TEXT_OF(lookup_key(pod).name), TEXT_OF(object_peek_text(pod, "spec", "nodeName")));
+            break;
+        }
+    }
+    return rollback_consequences_add(plan, workload, line);
+}
+
+static enum err examine_failed_nodes(struct rollback *plan, const struct rollback_outcome *outcome)
+{
+    AUTO(object_map_deinit) struct object_map workloads = {0};
+    struct object_map_cursor cursor;
+    const struct object *object;
+
+    if (outcome->stalled == NULL ||
+        view_stat(outcome->stalled)->revision == view_stat(outcome->settled)->revision) {
+        return ERR_OK;
+    }
+    object_map_seek(&cursor, &outcome->changed, bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        const struct object *pod = rollback_version_in(outcome->before, object);
+
+        if (pod != NULL && lookup_is_pod(pod) && awaits_failed_node(outcome, pod)) {
+            object_unref(object_map_put(&workloads,
+                object_ref((void *)(uintptr_t)rollback_owner_top(outcome->before, pod))));
+        }
+    }
+    object_map_seek(&cursor, &workloads, bytes_of(NULL, 0));
+    while ((object = object_map_next(&cursor)) != NULL) {
+        TRY(add_stalled(plan, outcome, object));
+    }
+    return ERR_OK;
+}
+
 enum err rollback_consequences_of_rollouts(
     struct rollback *plan, const struct view *then, const struct rollback_outcome *outcome)
 {
@@ -315,5 +382,5 @@ enum err rollback_consequences_of_rollouts(
             TRY(examine_return(&search, step));
         }
     }
-    return ERR_OK;
+    return examine_failed_nodes(plan, outcome);
 }

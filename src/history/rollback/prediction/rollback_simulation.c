@@ -30,7 +30,7 @@ enum {
 };
 
 /* The groups of controllers, in the order in which they run. */
-enum group { GROUP_JUMPING, GROUP_FROZEN, GROUP_LATE, GROUPS };
+enum group { GROUP_JUMPING, GROUP_FROZEN, GROUP_LATE, GROUP_FAILED_NODES, GROUPS };
 
 /* A controller's command that has not been applied yet. */
 struct pending {
@@ -350,7 +350,10 @@ static enum err start_controllers(struct rollback_simulation *simulation, uint64
             members[size++] = &rollback_simulation_node;
             members[size++] = &rollback_simulation_gitops;
         }
-        for (uint32_t i = 0; i < count; i++) {
+        if (group == GROUP_FAILED_NODES) {
+            members[size++] = &rollback_simulation_failed_node;
+        }
+        for (uint32_t i = 0; i < count && group != GROUP_FAILED_NODES; i++) {
             if (all[i]->simulation == kinds[group]) {
                 members[size++] = all[i];
             }
@@ -433,6 +436,7 @@ void rollback_simulation_destroy(struct rollback_simulation **pointer)
     object_map_deinit(&simulation->outcome.refusals);
     view_release(&simulation->outcome.before);
     view_release(&simulation->outcome.planned);
+    view_release(&simulation->outcome.stalled);
     view_release(&simulation->outcome.settled);
     free(simulation);
 }
@@ -451,8 +455,15 @@ bool rollback_simulation_step(struct rollback_simulation *simulation)
         return true;
     }
     if (!simulation->has_changed) { /* Advancing the clock changed nothing. */
+        if (run_group(simulation, GROUP_LATE)) {
+            return true;
+        }
+        if (simulation->outcome.stalled == NULL) {
+            simulation->outcome.stalled = state_view(simulation->state);
+        }
+        simulation->clocks_ms[GROUP_FAILED_NODES] = simulation->clocks_ms[GROUP_JUMPING];
         simulation->outcome.is_complete =
-            !run_group(simulation, GROUP_LATE) && !simulation->has_failed;
+            !run_group(simulation, GROUP_FAILED_NODES) && !simulation->has_failed;
         return !simulation->outcome.is_complete;
     }
     simulation->has_changed = false;

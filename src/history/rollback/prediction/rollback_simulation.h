@@ -8,6 +8,9 @@
  * are removed, those of Argo CD and Flux after the deletion of their release. Jobs never finish,
  * CronJobs see no time pass, and autoscalers have no metrics.
  *
+ * Failed nodes return last. The state before that shows what a plan achieves without them, and the
+ * settled state what it can still destroy.
+ *
  * Owner    create/destroy.
  * Thread   one at a time. The result is a pure function of the input.
  * Limit    ROLLBACK_SIMULATION_RECONCILES_MAX reconciles and ROLLBACK_SIMULATION_BYTES_MAX bytes of
@@ -30,6 +33,7 @@ struct rollback_simulation;
 struct rollback_outcome {
     struct view *before;       /* The current state. */
     struct view *planned;      /* Right after the plan's log entry. */
+    struct view *stalled;      /* Before failed nodes returned; NULL if a limit came first. */
     struct view *settled;      /* When the controllers stopped. */
     struct object_map changed; /* The last version of every object that was created or changed. */
     struct object_map unscheduled; /* Pods that found no node, as they were while they waited. */
@@ -38,8 +42,12 @@ struct rollback_outcome {
     bool is_complete; /* The controllers had nothing left to do. */
 };
 
-/* Stands in for all nodes and external controllers. */
-extern const struct reactor rollback_simulation_node;
+/* Stand in for the ready nodes and external controllers, and for the other nodes. */
+extern const struct reactor rollback_simulation_node, rollback_simulation_failed_node;
+
+/* Whether the pod's node is in `view`, and reports that it is not ready or has stopped reporting.
+ */
+bool rollback_simulation_is_on_failed_node(const struct view *view, const struct object *pod);
 
 /* Stands in for the deletions of Argo CD and Flux. */
 extern const struct reactor rollback_simulation_gitops;

@@ -5,6 +5,8 @@
  */
 #include "history/rollback/rollback_impl.h"
 
+#include "base/auto.h"
+#include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "controllers/lookup.h"
@@ -22,7 +24,7 @@
 #include "state/registry/type_registry.h"
 
 /* After this time an unscheduled pod counts as ready too, since the cluster may gain capacity. */
-enum { SCHEDULING_SECONDS = 3600, MS_PER_S = 1000 };
+enum { SCHEDULING_SECONDS = 3600, MS_PER_S = 1000, SCRATCH_MAX = 64 << 20 };
 
 static bool is_starting(const struct object *pod)
 {
@@ -32,12 +34,48 @@ static bool is_starting(const struct object *pod)
     return pod_facts_is_active(&info) && !info.is_ready;
 }
 
+bool rollback_simulation_is_on_failed_node(const struct view *view, const struct object *pod)
+{
+    AUTO(arena_deinit) struct arena scratch = {.size_max = SCRATCH_MAX};
+    const struct object_key key =
+        lookup_cluster_key(KIND_NODE, object_peek_text(pod, "spec", "nodeName"));
+    const struct object *node = key.name.size > 0 ? view_get(view, &key) : NULL;
+    struct doc conditions;
+
+    if (node == NULL || doc_msgpack_decode(object_peek_value(node, "status", "conditions"),
+                            &scratch, &conditions, NULL) != ERR_OK) {
+        return false;
+    }
+    FOR_EACH (condition, &conditions) {
+        if (TEXT_IS(condition, Condition.type, "Ready")) {
+            return !TEXT_IS(condition, Condition.status, "True");
+        }
+    }
+    return false;
+}
+
+static bool has_work(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, bool on_failed_node)
+{
+    const bool is_pod = kind->builtin == KIND_POD;
+
+    return change->after != NULL &&
+           (rollback_is_terminating(change->after) || (is_pod && is_starting(change->after))) &&
+           (is_pod && rollback_simulation_is_on_failed_node(view, change->after)) == on_failed_node;
+}
+
 static void on_change(const struct change *change, const struct schema_kind *kind,
     const struct view *view, struct reactor_touch *touch)
 {
-    (void)view;
-    if (change->after != NULL && (rollback_is_terminating(change->after) ||
-                                     (kind->builtin == KIND_POD && is_starting(change->after)))) {
+    if (has_work(change, kind, view, false)) {
+        reactor_touch(touch, change_key(change));
+    }
+}
+
+static void on_change_of_failed(const struct change *change, const struct schema_kind *kind,
+    const struct view *view, struct reactor_touch *touch)
+{
+    if (has_work(change, kind, view, true)) {
         reactor_touch(touch, change_key(change));
     }
 }
@@ -116,3 +154,8 @@ static enum err react(const struct reactor_input *input, struct reaction *out_re
 
 const struct reactor rollback_simulation_node = {
     .name = "simulated-node", .version = 1, .on_change = on_change, .react = react};
+
+const struct reactor rollback_simulation_failed_node = {.name = "simulated-failed-node",
+    .version = 1,
+    .on_change = on_change_of_failed,
+    .react = react};

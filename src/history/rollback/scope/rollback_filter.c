@@ -2,13 +2,11 @@
 #include "history/rollback/scope/rollback_filter.h"
 
 #include "base/text.h"
-#include "base/try.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
 #include "schema/field/field.h"
-#include "state/registry/type_registry.h"
 
 struct bytes rollback_filter_format(
     const struct schema_kind *kind, const struct object_key *key, struct arena *arena)
@@ -127,25 +125,4 @@ bool rollback_filter_excludes(const struct rollback_source *source,
 {
     return source->filter != NULL &&
            (rollback_filter_names(source, key) || !is_selected(source, scope, key));
-}
-
-enum err rollback_filter_report_deleted(struct rollback *rollback,
-    const struct object_map *excluded, const struct view *before, const struct view *settled)
-{
-    struct object_map_cursor cursor;
-    const struct object *object;
-
-    object_map_seek(&cursor, excluded, bytes_of(NULL, 0));
-    while ((object = object_map_next(&cursor)) != NULL) {
-        const struct object *now = object_map_get(view_map(before), object_key_encoded(object));
-        const struct object_key key = lookup_key(now != NULL ? now : object);
-        const struct schema_kind *kind = registry_kind_of(before, &key);
-
-        if (kind != NULL && is_live(now) && !is_live(view_get(settled, &key))) {
-            TRY(rollback_add_unmet(rollback, kind, &key,
-                bytes_of_string("it is excluded, but would be deleted with its namespace or "
-                                "owner; --keep-new prevents that")));
-        }
-    }
-    return ERR_OK;
 }

@@ -45,8 +45,4 @@ bool rollback_filter_excludes(const struct rollback_source *source,
 bool rollback_filter_skips(
     struct rollback_planner *planner, const struct rollback_subject *subject);
 
-/* Report the `excluded` objects that are in `before`, but not in `settled`. ERR_NO_MEMORY. */
-MUST_USE enum err rollback_filter_report_deleted(struct rollback *rollback,
-    const struct object_map *excluded, const struct view *before, const struct view *settled);
-
 #endif

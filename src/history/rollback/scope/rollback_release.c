@@ -10,7 +10,7 @@
 #include "schema/history/history_field.h"
 #include "state/mirror.h"
 
-enum { ARENA_MAX = 64 << 20 };
+enum { ARENA_MAX = 64 << 20, HOOK_CHANGES_MAX = 4 * ROLLBACK_RELEASE_OBJECTS_MAX };
 
 void rollback_release_deinit(struct rollback_release *release)
 {
@@ -58,6 +58,53 @@ static enum err add_member(
     return release->objects.count > ROLLBACK_RELEASE_OBJECTS_MAX ? ERR_TOO_MANY : tree->err;
 }
 
+/* Whether the hook's object is still there when the release ends. */
+static bool is_left_behind(const struct release_changes *changes, struct bytes key)
+{
+    uint32_t last = changes->count - 1;
+
+    while (!bytes_are_equal(changes->items[last].key, key)) {
+        last--;
+    }
+    return !changes->items[last].is_deletion;
+}
+
+/* What a hook leaves behind is reverted like a member. A Job or pod that has run cannot be. */
+static enum err add_hook(struct rollback_release *release, struct tree *tree,
+    const struct release_changes *changes, const struct release_change *change)
+{
+    const struct doc encoded = doc_string(change->key);
+    struct object_key key;
+
+    TRY(object_key_decode(change->key, &key));
+    if (!text_is(key.resource, "jobs") && !text_is(key.resource, "pods")) {
+        return is_left_behind(changes, change->key) ? add_member(release, tree, change) : ERR_OK;
+    }
+    if (change->is_creation && !tree_has(&release->runs, &encoded)) {
+        tree_append(tree, &release->runs, tree_copy_text(tree, change->key));
+    }
+    return tree->err;
+}
+
+static enum err add_changes(
+    struct rollback_release *release, struct tree *tree, const struct release_changes *changes)
+{
+    uint32_t hooks = 0;
+
+    release->objects = release->revisions = release->runs = doc_array();
+    for (uint32_t i = 0; i < changes->count; i++) {
+        const struct release_change *change = &changes->items[i];
+
+        if (change->role == RELEASE_MEMBER) {
+            TRY(add_member(release, tree, change));
+        } else if (change->role == RELEASE_HOOK) {
+            TRY(++hooks > HOOK_CHANGES_MAX ? ERR_TOO_MANY
+                                           : add_hook(release, tree, changes, change));
+        }
+    }
+    return tree->err;
+}
+
 enum err rollback_release_read(struct rollback_release *release, const struct past_log *log)
 {
     const struct history_query query = {.log = log, .types = release->types, .has_state = true};
@@ -84,16 +131,10 @@ enum err rollback_release_read(struct rollback_release *release, const struct pa
                                                        release->start.is_truncated);
     release->id = release_format(found, RELEASE_EXACT, tree.arena);
     release->record = copy(&tree, found->record);
-    release->objects = release->revisions = doc_array();
     release->to = found->first - 1;
     TRY(release_finder_changes(&finder, found, &changes));
     release->has_erased = changes.has_erased;
-    for (uint32_t i = 0; i < changes.count; i++) {
-        if (changes.items[i].role == RELEASE_MEMBER) {
-            TRY(add_member(release, &tree, &changes.items[i]));
-        }
-    }
-    return tree.err;
+    return add_changes(release, &tree, &changes);
 }
 
 static int compare(const void *wanted, const void *element)

@@ -30,6 +30,7 @@ struct rollback_release {
     struct bytes record;  /* The encoded key of the tool's record. */
     struct doc objects;   /* As in a rollback request. */
     struct doc revisions; /* Of the changes of these objects, in ascending order. */
+    struct doc runs;      /* The encoded keys of the Jobs and pods that it has run as hooks. */
     uint64_t to, until;
 };
 

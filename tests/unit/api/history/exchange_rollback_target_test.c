@@ -42,7 +42,8 @@ TEST_WITH(a_named_volume_stays_retained, rollback_rig_setup, rollback_rig_teardo
     rollback_rig_patch("pv/v", "{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}");
     rollback_rig_delete("pv/v");
     rollback_rig_settle();
-    rollback_rig_ask(GLOBAL("persistentvolumes", "v"), 200);
+    rollback_rig_ask(GLOBAL("persistentvolumes", "v"), 409);
+    rollback_rig_ask(GLOBAL("persistentvolumes", "v") ",\"partial\":true", 200);
     assert_string_equal(rollback_rig_listed("consequences"), "keep persistentvolume/v");
     assert_string_equal(rollback_rig_field("pv/v", "spec.persistentVolumeReclaimPolicy"), "Retain");
 }
@@ -182,7 +183,8 @@ TEST_WITH(a_sidecar_is_not_injected_twice, rollback_rig_setup, rollback_rig_tear
     rollback_rig_mark();
     rollback_rig_delete("pods/p");
     rollback_rig_settle();
-    rollback_rig_ask(SHOP, 200);
+    rollback_rig_ask(SHOP, 409);
+    rollback_rig_ask(SHOP ",\"partial\":true", 200);
     assert_true(rollback_rig_says("admission changes it (spec.containers[proxy].image"));
     assert_string_equal(rollback_rig_field("pods/p", "spec.containers.1.image"), "new");
     assert_string_equal(rollback_rig_field("pods/p", "spec.containers.2.name"), "");
@@ -307,8 +309,9 @@ TEST_WITH(a_recreated_namespace_enforces_pod_security, rollback_rig_setup, rollb
                      "{\"resource\":\"pods\",\"namespace\":\"shop\",\"name\":\"host\"}]",
         403);
     assert_true(rollback_rig_says("violates PodSecurity"));
+    rollback_rig_ask(SHOP, 409);
     for (int round = 0; round < 2; round++) { /* As for a plan of two entries. */
-        rollback_rig_ask(SHOP, 200);
+        rollback_rig_ask(round == 0 ? SHOP ",\"partial\":true" : SHOP ",\"dryRun\":true", 200);
         assert_string_equal(rollback_rig_listed("consequences"), "keep pod/host");
         assert_true(rollback_rig_says("violates PodSecurity"));
         assert_string_equal(rollback_rig_field("pods/host", "metadata.name"), "absent");

@@ -52,16 +52,6 @@ TEST_WITH(all_changes_of_an_excluded_author_stay, NULL, script_teardown)
     PLAN("ns/c; as user ann; c:cm/c", "delete c:cm/c");
 }
 
-TEST_WITH(an_excluded_object_is_not_deleted_with_its_namespace_unnoticed, NULL, script_teardown)
-{
-    PLAN("then; ns/b; b:cm/a; cm/a; now; delete b:cm/a ns/b; exclude :cm/", "delete ns/b");
-    assert_int_equal(rollback_filter_report_deleted(&script.plan, &script.history.excluded,
-                         script.outcome.before, script.outcome.settled),
-        ERR_OK);
-    script_expect(__LINE__, ERR_OK, "delete ns/b, keep b:cm/a [it is excluded]");
-    assert_true(rollback_is_unmet(&script.plan, &script.plan.consequences[0], false));
-}
-
 TEST(an_impersonated_change_has_both_names)
 {
     const struct bytes name = bytes_of_string("ann as bob");

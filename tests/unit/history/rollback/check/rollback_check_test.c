@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* These scripts write the end state themselves, after `now`, so no planner has a part in it. */
+#include "history/rollback/check/rollback_check.h"
+
+#include "state/object_doc.h"
+#include "support/plan_script.h"
+#include "unit/unit.h"
+
+#define ENDS(commands, lines) script_expect(__LINE__, check_script(commands), lines)
+
+static enum err open_stored(void *data, const struct schema_kind *kind, const struct object *object,
+    struct arena *arena, struct doc *out_doc)
+{
+    (void)data;
+    return object_doc_of(object, kind, 0, arena, out_doc);
+}
+
+static enum err check_script(const char *commands)
+{
+    script_run(commands);
+    assert_int_equal(script_plan(), ERR_OK); /* It has the log read. */
+    script.plan = (struct rollback){.tree = script.plan.tree};
+    script.source.open = open_stored;
+    script.source.then_ms = 1767225600000; /* 2026-01-01 */
+    return rollback_check(
+        &script.plan, &script.source, script.scopes, &script.options, script.latest);
+}
+
+TEST_WITH(an_object_in_scope_must_be_as_at_the_target, NULL, script_teardown)
+{
+    script_given("cm/a data.k: old; then");
+    ENDS("cm/a data.k: new; now; cm/a data.k: old", "");
+    ENDS("cm/a data.k: new", "keep cm/a [data.k]");
+    ENDS("cm/a data.k: new; now; cm/a data: {k: old, other: x}; name cm/a", "");
+    ENDS("delete cm/a", "keep cm/a [deleted since]");
+    ENDS("cm/b", "keep cm/b [created since]");
+    ENDS("cm/b; now; recreate cm/b", "keep cm/b [another UID]");
+    ENDS("cm/a data.k: new; cm/b; name cm/a; exclude cm/a", "");
+    ENDS("cm/b; --keep-new", "");
+}
+
+TEST_WITH(a_revert_takes_back_only_its_own_lines, NULL, script_teardown)
+{
+    script_given("cm/a data.k: \"a\\nb\\nc\"; then; cm/a data.k: \"A\\nb\\nc\"; after; "
+                 "cm/a data: {k: \"A\\nb\\nC\", later: x}; now");
+    ENDS("cm/a data.k: \"a\\nb\\nC\"", "");
+    ENDS("", "keep cm/a [data.k]");
+    ENDS("cm/a data.k: \"a\\nB\\nC\"", "keep cm/a [data.k]");
+    ENDS("cm/a data: {k: \"a\\nb\\nC\", later: null}", "keep cm/a [data.later]");
+}
+
+TEST_WITH(an_excluded_object_must_stay, NULL, script_teardown)
+{
+    ENDS("then; ns/b; b:cm/a; now; delete b:cm/a ns/b; exclude :cm/", "keep b:cm/a [excluded]");
+    ENDS("deploy/d; then; exclude deploy/d; now; deploy/d spec.template.metadata.annotations: "
+         "{kubectl.kubernetes.io/restartedAt: now}",
+        "keep deploy/d [should stay]");
+}
+
+TEST_WITH(the_table_allows_what_the_cluster_and_operators_maintain, NULL, script_teardown)
+{
+    script_given("cm/a data.k: old; deploy/d; cm/b; controls deploy/d cm/b; then");
+    ENDS("cm/a metadata.finalizers: [a.test/b]; delete cm/b; pvc/new", "");
+    ENDS("as operator; cm/a data.k: new", "");
+    ENDS("as operator; cm/a data.k: new; name cm/a", "keep cm/a [data.k]");
+    ENDS("as operator; cm/a data.k: new; as user; cm/a data.other: x", "keep cm/a [data.other]");
+    ENDS("pvc/new; name pvc/new", "keep pvc/new [created since]");
+}
+
+TEST_WITH(a_claim_must_have_its_volume, NULL, script_teardown)
+{
+    ENDS("pvc/a spec.volumeName: v; then; recreate pvc/a; pvc/a spec.volumeName: w",
+        "keep pvc/a [volume v]");
+    ENDS("pvc/a; then; pvc/a spec.volumeName: v; delete pvc/a; pvc/a spec.volumeName: w",
+        "keep pvc/a [volume v]");
+    ENDS("pvc/a; then; pvc/a spec.volumeName: v", "");
+}
+
+#define RUNS(id, year)                                                                             \
+    "status.containerStatuses: [{name: c, imageID: '" id "', state: {running: {startedAt: '" #year \
+    "-01-01T00:00:00Z'}}}]"
+#define READER(year)                                                                               \
+    "pod/p spec.containers: [{name: c, volumeMounts: [{name: v}]}], spec.volumes: [{name: v, "     \
+    "configMap: {name: a}}], " RUNS("", year) "; "
+
+TEST_WITH(no_container_keeps_a_reverted_value, NULL, script_teardown)
+{
+    script_given("--restart; cm/a data.k: old; then; name cm/a");
+    ENDS("cm/a data.k: new; " READER(2027) "now; cm/a data.k: old", "keep pod/p [configmap/a]");
+    ENDS("cm/a data.k: new; " READER(2027) "now; cm/a data.k: old; delete pod/p", "");
+    ENDS(READER(2025) "cm/a data.k: new; now; cm/a data.k: old", "");
+    ENDS("cm/a data.k: new; " READER(2025) "cm/a data.k: old", "keep pod/p [configmap/a]");
+}
+
+#define POD(name, id)                                                                              \
+    "pod/" name                                                                                    \
+    " spec.containers: [{name: c, image: 'app:1'}], " RUNS(id, 2025) "; "                          \
+                                                                     "controls ds/d pod/" name     \
+                                                                     "; "
+
+TEST_WITH(a_moved_tag_is_pinned_by_a_command, NULL, script_teardown)
+{
+    script_given("ds/d; " POD("p", "r.test/app@sha256:aa") "then; as cluster; delete pod/p; "
+                                                           "ds/d status.numberReady: 1");
+    ENDS(POD("q", "r.test/app@sha256:bb"),
+        "keep ds/d [kubectl set image daemonset/d -n default c=r.test/app@sha256:aa]");
+    ENDS(POD("q", "docker-pullable://mirror.test/app@sha256:aa"), "");
+    ENDS(POD("q", "sha256:cc"), "");
+    ENDS(POD("q", "r.test/app@sha256:bb") "now; delete pod/q; " POD("r", ""), "keep ds/d [moved]");
+}
