@@ -101,6 +101,37 @@ def helm_upgrade_in_a_default_mirror(user):
     expect(config["data"] == {"version": "1"}, "the first version")
 
 
+def release_twice(user, name, template):
+    """Install and upgrade a chart, in whose one object COLOUR is first blue and then red."""
+    chart = user.cluster.folder / name
+    (chart / "templates").mkdir(parents=True)
+    (chart / "Chart.yaml").write_text("{apiVersion: v2, name: %s, version: 1.0.0}" % name)
+    for colour in "blue", "red":
+        (chart / "templates/all.yaml").write_text(json.dumps(template).replace("COLOUR", colour))
+        user.run("helm upgrade --install %s %s -n %s" % (name, chart, user.namespace.name))
+
+
+@follows("so name it too")
+def release_with_an_object_outside_its_namespace(user):
+    key = user.key("ClusterRole", "outside")
+    release_twice(user, "outside", {
+        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": key.kind,
+        "metadata": {"name": key.name, "labels": {"colour": "COLOUR"}}})
+    target = "helm/%s/outside@1" % user.namespace.name
+    user.roll_back(target, fails=True)
+    user.roll_back(target, user.printed(r"(clusterrole/\S+): "))
+    expect(user.cluster.find(key)["metadata"]["labels"]["colour"] == "blue", "the former label")
+
+
+@follows()
+def object_that_a_hook_left(user):
+    release_twice(user, "hooked", {
+        "apiVersion": "v1", "kind": "ConfigMap", "data": {"colour": "COLOUR"},
+        "metadata": {"name": "hook", "annotations": {"helm.sh/hook": "pre-install,pre-upgrade"}}})
+    user.reckon("revert helm/hooked@2 --yes -n", user.namespace.name)
+    user.expect_restored(user.key("ConfigMap", "hook"))
+
+
 @follows("to delete and recreate it, add --replace")
 def immutable_object(user):
     good = user.break_settings()

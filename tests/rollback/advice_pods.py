@@ -270,3 +270,26 @@ def automatic_rollback_that_may_not_delete_pods(user):
     user.run(user.printed("for details, run: (.*)"))
     user.run("%s db-0 -n %s --wait=false" % (user.printed("with (kubectl delete pod)"), name))
     await_image(user, "good")
+
+
+@follows("to pin the former one afterwards, run: ")
+def moved_tag(user):
+    def start(digest):
+        pod = await_image(user, "app:stable")
+        user.cluster.patch(pod, subresource="/status", status={"containerStatuses": [{
+            "name": "app", "image": "app:stable", "imageID": "app@sha256:" + digest * 64,
+            "ready": True, "restartCount": 0}]})
+        make_ready(user, pod)
+        user.wait(key, lambda one: one["status"].get("readyReplicas"))
+        return pod
+
+    key = user.create("StatefulSet", "db", spec={
+        "selector": {"matchLabels": {"app": "db"}}, "template": template("app:stable")})
+    pod, good = start("a"), user.mark()
+    uid = user.cluster.find(pod)["metadata"]["uid"]
+    user.delete(pod, wait=False)
+    user.wait(pod, lambda one: one and one["metadata"]["uid"] != uid)
+    start("b")
+    user.roll_back(good, fails=True)
+    user.run(user.printed("run: (kubectl set image .*)"))
+    await_image(user, "app@sha256:" + "a" * 64)

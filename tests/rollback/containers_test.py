@@ -6,10 +6,12 @@ draws the changes, and the commands that undo them.
 The oracle is the test's own record. After the exit code 0, every container sees the image,
 variables and files that the record has, and the recorded tokens work. After another code, no
 object has changed. The operator is a stand-in for cert-manager: an account that renews one Secret.
+A failed node is a Node object without an agent. An ordinary undo must not be refused.
 """
 
 import argparse
 import base64
+import collections
 import dataclasses
 import json
 import pathlib
@@ -27,13 +29,16 @@ from tests.support.polling import TIMEOUT_S, wait_for
 
 KINDS = {"web": "Deployment", "db": "StatefulSet", "shop": "DaemonSet"}
 FIELDS = {"image": "workload", "release": "workload", "mode": "configmap", "file": "configmap",
-          "password": "secret"}
+          "password": "secret", "conf": "secret"}
 MISSING_IMAGE = "missing"
+COUNTS = collections.Counter()
+# Like most servers, it reads /conf only at its start.
 REPORT = """trap exit TERM
+read -r conf </conf/conf
 while :; do
     read -r page </www/index.html; read -r sub </sub
     read -r live </live/file; read -r key </tls/key
-    now="$page $RELEASE $MODE $PASSWORD $sub $live $key"
+    now="$page $RELEASE $MODE $PASSWORD $sub $live $key $conf"
     [ "$now" = "$before" ] || echo "$now"
     before=$now; sleep 1 & wait
 done"""
@@ -54,18 +59,22 @@ def objects_of(app, values):
                  "valueFrom": {"secretKeyRef": {"name": app, "key": "password"}}}],
         "volumeMounts": [{"name": "config", "mountPath": "/sub", "subPath": "file"},
                          {"name": "config", "mountPath": "/live"},
+                         {"name": "conf", "mountPath": "/conf"},
                          {"name": "tls", "mountPath": "/tls"}]}
     spec = {"selector": {"matchLabels": {"app": app}}, "template": {
         "metadata": {"labels": {"app": app}},
         "spec": {"terminationGracePeriodSeconds": 1, "containers": [container], "volumes": [
             {"name": "config", "configMap": {"name": app}},
+            {"name": "conf",
+             "secret": {"secretName": app, "items": [{"key": "conf", "path": "conf"}]}},
             {"name": "tls", "secret": {"secretName": "tls"}}]}}}
     if app != "shop":
         spec["replicas"] = 2
     return {
         "configmap": manifest("ConfigMap", app,
                               data={"MODE": values["mode"], "file": values["file"] + "\n"}),
-        "secret": manifest("Secret", app, data={"password": encode(values["password"])}),
+        "secret": manifest("Secret", app, data={
+            "password": encode(values["password"]), "conf": encode(values["conf"] + "\n")}),
         "workload": manifest(KINDS[app], app, spec=spec)}
 
 
@@ -96,7 +105,7 @@ class Case:
             {"metadata": {"annotations": {"reckon.dev/operator": "true"}}})
         self.api.ask("POST", self.path("ServiceAccount"), {"metadata": {"name": "bot"}})
         self.values, self.steps, self.tokens, self.releases = {}, [], {}, 0
-        self.key, self.token_created = None, 0
+        self.key, self.token_created, self.tags = None, 0, {}
 
     def account(self, name, agent):
         name = "%s-%s" % (name, self.namespace)
@@ -197,7 +206,8 @@ class Case:
     # -- What the cluster does ---------------------------------------------------------------------
 
     def pods(self, app):
-        return self.api.get(self.path("Pod") + "?labelSelector=app%3D" + app)["items"]
+        pods = self.api.get(self.path("Pod") + "?labelSelector=app%3D" + app)["items"]
+        return [one for one in pods if one["spec"].get("nodeName") != self.namespace]
 
     def seen(self, app):
         """The last report of each pod that is not being deleted."""
@@ -211,8 +221,9 @@ class Case:
 
     def is_as_recorded(self):
         for app, values in self.values.items():
-            wanted = ["v" + values["image"], values["release"], values["mode"], values["password"],
-                      values["file"], values["file"], self.key]
+            wanted = ["v" + self.tags.get(values["image"], values["image"]), values["release"],
+                      values["mode"], values["password"], values["file"], values["file"], self.key,
+                      values["conf"]]
             seen = self.seen(app)
             if seen != [wanted] * (1 if app == "shop" else 2):
                 return False
@@ -237,7 +248,7 @@ class Case:
     # -- Undoing -----------------------------------------------------------------------------------
 
     def undo(self, words, wanted, must_succeed=True):
-        """Run a command. `wanted` has the values after its success."""
+        """Run a command. `wanted` has the values after its success. Return a refusal's text."""
         is_broken = any(one["image"] == MISSING_IMAGE for one in wanted.values())
         waits = not is_broken and words[0] != "incidents" and self.dice.random() < 0.5
         words = [*words, "-n", self.namespace, "--yes", *["--wait"] * waits]
@@ -247,10 +258,12 @@ class Case:
                               stderr=subprocess.STDOUT, timeout=2 * TIMEOUT_S, check=False)
         print("$ reckon %s\n%sexit code %d" % (" ".join(words), done.stdout, done.returncode),
               flush=True)
+        COUNTS["%s, %s" % ("ordinary" if must_succeed else "with an obstacle",
+                           "refused" if done.returncode else "done")] += 1
         if done.returncode != 0:
             expect(not must_succeed, "the command succeeds")
             expect(self.contents() == before, "a failed command changes nothing")
-            return False
+            return done.stdout
         self.values = {app: dict(values) for app, values in wanted.items()}
         if waits:
             for app in self.values:
@@ -260,11 +273,14 @@ class Case:
                            if condition["type"] == "Ready"), "all pods of %s are ready" % app)
         if not is_broken:
             self.await_record()
-        return True
+        return None
+
+    def rollback_to(self, step):
+        return ["rollback", "ns/" + self.namespace, "--to", str(step.start)]
 
     def roll_back(self, step=None):
         step = step or self.dice.choice(self.steps)
-        self.undo(["rollback", "ns/" + self.namespace, "--to", str(step.start)], step.before)
+        self.undo(self.rollback_to(step), step.before)
         if step.start < self.token_created:
             self.tokens = {name: (token, False) for name, (token, _) in self.tokens.items()}
         self.check_tokens()
@@ -323,6 +339,73 @@ class Case:
                "it says that it rolled back")
         self.await_record()
 
+    def change_field(self, app, field):
+        step = self.write(app, {field: self.new_value()})
+        if FIELDS[field] != "workload":
+            self.api.ask("DELETE", self.path("Pod") + "?labelSelector=app%3D" + app)
+        self.await_record()
+        return step
+
+    def revert_file_that_is_read_once(self):
+        step = self.change_field(self.dice.choice(["web", "db"]), "conf")
+        self.undo(["revert", str(step.revisions["secret"])], step.before)
+
+    def move_latest(self, version):
+        gateway = self.cluster.host.gateway()
+        repository = "docker://" + machine.image()[0].replace("127.0.0.1", gateway)
+        self.cluster.run("skopeo", "copy", "--src-tls-verify=false", "--dest-tls-verify=false",
+                         "%s:%s" % (repository, version), repository + ":latest")
+        self.tags["latest"] = version
+
+    def roll_back_moved_tag(self):
+        app = self.dice.choice(["web", "db"])
+        self.move_latest("1")
+        self.write(app, {"image": "latest"})
+        workload = self.path(KINDS[app], app)
+        self.api.ask("PATCH", workload, {"spec": {"template": {"spec": {"containers": [
+            {"name": "app", "imagePullPolicy": "Always"}]}}}},
+            media="application/strategic-merge-patch+json")
+        self.change_field(app, "release")
+        self.move_latest("2")
+        step = self.change_field(app, "release")
+        self.tags["latest"] = "1"
+        refusal = self.undo(self.rollback_to(step), step.before, must_succeed=False)
+        self.cluster.run("reckon", *self.rollback_to(step), "--yes", "--partial")
+        self.cluster.run(*re.search("kubectl set image .*", refusal)[0].split())
+        self.values = step.before
+        self.await_record()
+
+    def roll_back_with_failed_node(self):
+        step = self.change_field("shop", "release")
+        node = "/api/v1/nodes/" + self.namespace
+        self.api.ask("POST", "/api/v1/nodes", manifest(
+            "Node", self.namespace, spec={"unschedulable": True}, status={
+                "allocatable": {"cpu": "1", "memory": "1Gi", "pods": "10"},
+                "conditions": [{"type": "Ready", "status": "True"}]}))
+        stranded = "%s?fieldSelector=spec.nodeName%%3D%s" % (self.path("Pod"), self.namespace)
+        wait_for("the node has a pod", lambda: self.api.get(stranded)["items"])
+        self.api.ask("PATCH", node + "/status",
+                     {"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}})
+        self.undo(self.rollback_to(step), step.before, must_succeed=False)
+        self.api.ask("DELETE", node)
+        self.api.ask("DELETE", stranded + "&gracePeriodSeconds=0")
+        self.undo(self.rollback_to(step), step.before)
+
+    def roll_back_reinstalled_release(self):
+        before = {name: dict(values) for name, values in self.values.items()}
+        step = Step("shop", self.cluster.revision(), before, set(), {}, 0)
+        self.cluster.run("helm", "uninstall", "shop", "-n", self.namespace)
+        wait_for("its pods are gone", lambda: not self.pods("shop"))
+        self.change_field("shop", self.dice.choice(["release", "conf", "mode"]))
+        self.undo(self.rollback_to(step), step.before)
+
+    def write_after_preview(self):
+        step = self.change_field("web", "release")
+        preview = self.cluster.run("reckon", *self.rollback_to(step), "--dry-run", "--json")
+        self.change_field("db", self.dice.choice(["release", "conf", "mode"]))
+        words = [*self.rollback_to(step), "--plan", json.loads(preview.stdout)["plan"]]
+        expect(self.undo(words, step.before, must_succeed=False), "the plan is out of date")
+
     def run(self, command):
         self.renew()
         self.rotate_token()
@@ -343,15 +426,17 @@ class Case:
 
 
 COMMANDS = [Case.roll_back, Case.revert, Case.roll_back_object, Case.undelete, Case.undo_incident,
-            Case.fail_to_apply]
+            Case.fail_to_apply, Case.revert_file_that_is_read_once, Case.roll_back_moved_tag,
+            Case.roll_back_with_failed_node, Case.roll_back_reinstalled_release,
+            Case.write_after_preview]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("reckon", help="the binary")
     parser.add_argument("--seed", type=int, default=1, help="the seed of the first case")
-    parser.add_argument("--count", type=int, default=len(COMMANDS), help="the number of cases")
-    parser.add_argument("--long", action="store_const", dest="count", const=36, help="--count 36")
+    parser.add_argument("--count", type=int, default=6, help="the number of cases")
+    parser.add_argument("--long", action="store_const", dest="count", const=44, help="--count 44")
     options = parser.parse_args()
     helm = conda.install("helm") / "bin/helm"
     machine.enter()
@@ -370,6 +455,7 @@ def main():
             command = COMMANDS[seed % len(COMMANDS)]
             print("--seed %d: %s" % (seed, command.__name__), flush=True)
             Case(cluster, people, seed).run(command)
+        print("; ".join("%s: %d" % one for one in sorted(COUNTS.items())))
 
 
 if __name__ == "__main__":

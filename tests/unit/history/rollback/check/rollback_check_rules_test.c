@@ -378,19 +378,22 @@ static bool has_former_job(void)
 
 static void revoke_token(void)
 {
+    const char *uid = rollback_rig_field("serviceaccounts/default", "metadata.uid");
+
     rollback_rig_create("secrets/t",
-        "metadata: {name: t, annotations: {kubernetes.io/service-account.name: default}}, "
-        "type: kubernetes.io/service-account-token");
+        (const char *)text_format(&rollback_rig.arena,
+            "metadata: {name: t, annotations: {kubernetes.io/service-account.name: default, "
+            "kubernetes.io/service-account.uid: %s}}, "
+            "type: kubernetes.io/service-account-token, data: {token: b2xk}",
+            uid)
+            .base);
     rollback_rig_mark();
-    recorded = rollback_rig_field("secrets/t", "data.token");
-    assert_string_not_equal(recorded, "");
-    delete_and_settle("secrets/t");
-    api_rig_run_for(&rollback_rig.api, 2000);
+    rollback_rig_patch("secrets/t", "{\"data\":{\"token\":\"bmV3\"}}");
 }
 
 static bool is_token_revoked(void)
 {
-    return !has("secrets/t", "data.token", recorded);
+    return has("secrets/t", "data.token", "bmV3");
 }
 
 static void create_service_again(void)
