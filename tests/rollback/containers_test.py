@@ -70,6 +70,8 @@ def objects_of(app, values):
             {"name": "tls", "secret": {"secretName": "tls"}}]}}}
     if app != "shop":
         spec["replicas"] = 2
+    else:  # As network and log agents do.
+        spec["template"]["spec"]["tolerations"] = [{"operator": "Exists"}]
     return {
         "configmap": manifest("ConfigMap", app,
                               data={"MODE": values["mode"], "file": values["file"] + "\n"}),

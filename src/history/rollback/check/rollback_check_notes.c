@@ -9,7 +9,9 @@
 
 static void fail(struct check *check, enum err err)
 {
-    check->tree.err = check->tree.err != ERR_OK ? check->tree.err : err;
+    if (check->tree.err == ERR_OK) {
+        check->tree.err = err;
+    }
 }
 
 void check_init_map(const struct check *check, struct map *map)

@@ -376,3 +376,19 @@ TEST_WITH(
     assert_string_equal(rollback_rig_listed("changes"), "delete clusterrole/new");
     assert_string_equal(rollback_rig_listed("consequences"), "keep configmap/a");
 }
+
+TEST_WITH(
+    a_rollout_that_waits_for_a_failed_node_is_partial, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create_set(1, "");
+    rollback_rig_mark();
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"template\":{\"spec\":{\"containers\":[{"
+                                          "\"name\":\"c\",\"image\":\"bad\"}]}}}}");
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP ",\"dryRun\":true", 200);
+    assert_true(rollback_rig_says("\"partial\":false"));
+    rollback_rig_patch("nodes/n/status",
+        "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"Unknown\"}]}}");
+    rollback_rig_ask(SHOP, 409);
+    assert_true(rollback_rig_says("would wait for pod db-0, whose node n is not ready"));
+}
