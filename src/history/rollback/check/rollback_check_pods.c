@@ -278,7 +278,7 @@ static struct bytes id_of(const struct pods *pods)
 
 static const uint8_t *find_digest(struct bytes id)
 {
-    return memchr(id.base, '@', id.size);
+    return id.size > 0 ? memchr(id.base, '@', id.size) : NULL;
 }
 
 /* Whether the list has IDs of the same form as `id`, and all of them are of other images. */
