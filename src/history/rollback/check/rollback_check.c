@@ -65,28 +65,56 @@ static void find_fields(struct check *check, const struct check_subject *subject
     diff->count = count;
 }
 
-/* A sum over the lines or items of a value, so that an edit adds the same amount to any text. */
-static uint64_t sum_lines(struct check *check, const struct doc *value)
-{
-    static const uint8_t key[SIPHASH_KEY_SIZE];
-    const struct value_lines lines = value_lines_of(&check->tree, value);
-    uint64_t sum = 0;
+enum { TARGET, CHANGED, NOW, END, VERSIONS };
 
-    for (uint32_t i = 0; i < lines.lines.count; i++) {
-        struct bytes line = lines.lines.items[i];
+/* Count how often one version of a value has each line or item. */
+static void count_lines(
+    struct check *check, struct map *lines, const struct doc *value, int version)
+{
+    const struct sequence own = value_lines_of(&check->tree, value).lines;
+
+    for (uint32_t i = 0; i < own.count && check->tree.err == ERR_OK; i++) {
+        struct bytes line = own.items[i];
+        int64_t *counts;
 
         line.size -= line.size > 0 && line.base[line.size - 1] == '\n';
-        sum += siphash(key, line);
+        counts = map_get(lines, line);
+        if (counts == NULL) {
+            counts = arena_alloc_array(&check->scratch, VERSIONS, sizeof *counts);
+            check->tree.err =
+                counts == NULL ? ERR_TOO_BIG
+                               : map_set(lines, line, memset(counts, 0, VERSIONS * sizeof *counts));
+        }
+        if (counts != NULL) {
+            counts[version]++;
+        }
     }
-    return sum;
 }
 
-/* Whether `done` takes out exactly the lines that `change` put in, and the other way round. */
+/* Whether `done` takes out the lines that `change` put in, and the other way round. A later change
+ * may already have done a part of that. */
 static bool undoes(
     struct check *check, const struct diff_field *done, const struct diff_field *change)
 {
-    return done != NULL && sum_lines(check, done->after) - sum_lines(check, done->before) ==
-                               sum_lines(check, change->before) - sum_lines(check, change->after);
+    AUTO(map_deinit) struct map lines = {0};
+    uint32_t cursor = 0;
+    struct bytes line;
+    void *value;
+
+    check_init_map(check, &lines);
+    count_lines(check, &lines, change->before, TARGET);
+    count_lines(check, &lines, change->after, CHANGED);
+    count_lines(check, &lines, done->before, NOW);
+    count_lines(check, &lines, done->after, END);
+    while (map_next(&lines, &cursor, &line, &value)) {
+        const int64_t *counts = value;
+        const int64_t asked = counts[TARGET] - counts[CHANGED], made = counts[END] - counts[NOW];
+
+        if (made != asked && (counts[NOW] == counts[CHANGED] || asked == 0 || made * asked < 0)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* The first field that is not as requested; empty if there is none. The fields that changed from
@@ -115,13 +143,13 @@ static struct bytes find_wrong_field(struct check *check, const struct check_sub
         for (uint32_t i = 0; i < lists[list]->count; i++) {
             const struct diff_field *field = &lists[list]->fields[i];
             const struct diff_field *rest = map_get(&left.by_path, field->path);
+            const struct diff_field *made = map_get(&done.by_path, field->path);
             /* A field that only the write adds is a default, or comes from admission. */
-            const bool is_right =
-                list == 0
-                    ? rest == NULL || undoes(check, map_get(&done.by_path, field->path), field)
-                    : map_get(&asked.by_path, field->path) != NULL ||
-                          (field->before == NULL && rest != NULL && rest->before == NULL &&
-                              !subject->is_excluded);
+            const bool is_added = field->before == NULL && rest != NULL && rest->before == NULL &&
+                                  !subject->is_excluded;
+            const bool is_right = list == 0
+                                      ? rest == NULL || (made != NULL && undoes(check, made, field))
+                                      : is_added || map_get(&asked.by_path, field->path) != NULL;
 
             if (is_right || check_allows_field(check, subject, &end, list == 0 ? rest : field)) {
                 continue;

@@ -101,6 +101,11 @@ static bool has_only_kept_changes(const struct check *check, const struct check_
     if (record == NULL) {
         return false;
     }
+    /* A mirror without audit events knows no deleter, and goes by who had written the object. */
+    if (subject->end == NULL && record->deleter != NULL &&
+        record->deleter->kind == AUTHORSHIP_UNKNOWN) {
+        return object_map_get(&check->source->history->retired, subject->encoded) != NULL;
+    }
     if (subject->end == NULL) {
         return record->deleter != NULL && keeps_changes_of(check, subject, record->deleter);
     }

@@ -49,6 +49,14 @@ TEST_WITH(a_revert_takes_back_only_its_own_lines, NULL, script_teardown)
     ENDS("cm/a data: {k: \"a\\nb\\nC\", later: null}", "keep cm/a [data.later]");
 }
 
+TEST_WITH(a_later_change_may_have_reverted_some_lines, NULL, script_teardown)
+{
+    script_given("cm/a data.k: \"a\\nb\"; then; cm/a data.k: \"x\\na\\nb\\ny\"; after; "
+                 "cm/a data.k: \"a\\nb\\ny\\nz\"; now");
+    ENDS("cm/a data.k: \"a\\nb\\nz\"", "");
+    ENDS("cm/a data.k: \"a\\ny\\nz\"", "keep cm/a [data.k]");
+}
+
 TEST_WITH(an_excluded_object_must_stay, NULL, script_teardown)
 {
     ENDS("then; ns/b; b:cm/a; now; delete b:cm/a ns/b; exclude :cm/", "keep b:cm/a [excluded]");
