@@ -341,7 +341,8 @@ class Check(unittest.TestCase):
         self.commit()
         self.assertIn("touches no process test", self.shell("./check --stress --base HEAD"))
         for name, tests in (("tests/e2e/inner.py", "e2e/a e2e/c"),
-                            ("tests/e2e/cases.yaml", "e2e/b"),
+                            ("tests/e2e/cases.yaml", "e2e/b"), ("docs/cases.yaml", "e2e/b"),
+                            ("docs/other.md", ""),
                             ("tests/e2e/loaded.py", "e2e/c"), ("tests/support/a.c", "unit/words"),
                             ("tests/unit/unit/words_test.c", "unit/words"),
                             ("tests/unit/other_test.c", ""),

@@ -95,8 +95,13 @@ class Change:
     def touched_by_test_file(self, file: pathlib.Path) -> Set[str]:
         names = {name for name, modules in self.modules.items() if file in modules}
         parts = file.relative_to(self.root).parts
+        if parts[0] == "docs":
+            return {name for name, script in self.scripts.items() if script.suffix == ".py" and
+                    any(file.name in text_of(one) for one in self.modules[name])}
         if parts[0] != "tests":
             return names
+        if parts[1] in ("sim", "fuzz"):
+            return {name for name in self.names if name.startswith(parts[1] + "/")}
         if parts[1] in ("unit", "support") and file.suffix in (".c", ".h"):
             own = "/".join(parts[2:]).removesuffix("_test.c")
             return self.in_c if parts[1] == "support" else self.in_c & {own}
