@@ -63,11 +63,13 @@ static struct memory_user *find_or_add(struct bytes name, bool is_group)
 struct memory_user *memory_user_find(struct bytes name, struct bytes group)
 {
     struct memory_user *user;
+    bool is_new;
 
     CHECK(name.size > 0);
     pthread_mutex_lock(&mutex);
+    is_new = *find_link(name, false) == NULL;
     user = find_or_add(name, false);
-    if (group.size > 0 && user->references == 1) {
+    if (is_new && group.size > 0) {
         user->group = find_or_add(group, true);
     }
     pthread_mutex_unlock(&mutex);
