@@ -245,6 +245,10 @@ static enum exit_code walk_live(struct walk *walk)
     struct error error = {0};
     enum err err = console_open(&console, walk->arguments, &error);
 
+    /* A verification is about this server's own log, and names its end. */
+    if (err == ERR_OK && !walk->is_verifying) {
+        err = console_entries_await(&console, &error);
+    }
     if (err == ERR_OK) {
         err = begin_live(walk, &console, &error);
     }

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cli/audit/audit_flags.h"
 #include "cli/data_log.h"
+#include "cli/history/log/console_entries.h"
 #include "cli/history/log/console_log.h"
 #include "cli/history/queries/coverage_notes.h"
 #include "history/audit/audit_reader.h"
@@ -144,10 +145,12 @@ static enum exit_code export_live(const struct arguments *arguments, struct expo
     struct error error = {0};
     enum err err = console_open(&console, arguments, &error);
 
-    if (err != ERR_OK) {
-        return console_fail(&console, "log export", &error);
+    if (err == ERR_OK) {
+        err = console_entries_await(&console, &error);
     }
-    err = console_log_open(&console, &log, &error);
+    if (err == ERR_OK) {
+        err = console_log_open(&console, &log, &error);
+    }
     if (err != ERR_OK) {
         return console_fail(&console, "log export", &error);
     }

@@ -445,7 +445,16 @@ static enum err check_subject(const struct doc *answer, struct error *error)
 {
     struct bytes problem = GET_TEXT(answer, HistoryResult.unknown);
 
-    return problem.size == 0 ? ERR_OK : error_set(error, ERR_NOT_FOUND, "%.*s", TEXT_OF(problem));
+    if (problem.size == 0) {
+        return ERR_OK;
+    }
+    FOR_EACH (omission, GET_LIST(answer, CoveredResult.coverage.missing)) {
+        if (TEXT_IS(omission, Omission.reason, "unconfirmed")) {
+            return error_set(error, ERR_NOT_FOUND, "%.*s, but %.*s", TEXT_OF(problem),
+                TEXT_OF(GET_TEXT(omission, Omission.message)));
+        }
+    }
+    return error_set(error, ERR_NOT_FOUND, "%.*s", TEXT_OF(problem));
 }
 
 static enum err query_any(struct query_run *query_run, bool is_live, struct doc *out_answer)

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/history/log/console_entries.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+
 #include "base/auto.h"
 #include "base/pack.h"
 #include "base/try.h"
@@ -9,8 +13,33 @@
 #include "state/level.h"
 
 enum { ENTRIES_FOLLOW = 1, ENTRIES_BODIES = 2 };
+enum { BARRIER_MS = 5000 }; /* As for a history query. */
 
 /* -- Reading ----------------------------------------------------------------------------------- */
+
+enum err console_entries_await(struct console *console, struct error *error)
+{
+    const uint64_t timeout_ms = console->timeout_ms;
+    struct status_record record;
+    enum err err;
+
+    TRY(console_status(console, &record, error)); /* Reaching a server gets the whole timeout. */
+    console->timeout_ms = MIN(timeout_ms, BARRIER_MS);
+    err = console_query_status(console, &record, &(struct error){0});
+    console->timeout_ms = timeout_ms;
+    if (err == ERR_OK) {
+        return ERR_OK;
+    }
+    if (console->is_interrupted) {
+        return error_set(error, ERR_CANCELED, "interrupted");
+    }
+    TRY(console_status(console, &record, error));
+    (void)fprintf(stderr,
+        "Warning: server %" PRIu64 " has no quorum or is behind, so any entries after %" PRIu64
+        " are missing.\n",
+        record.replica.id, record.replica.applied_index);
+    return ERR_OK;
+}
 
 struct reading {
     console_entries_fn on_entry;

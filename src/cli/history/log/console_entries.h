@@ -13,6 +13,12 @@ typedef enum err (*console_entries_fn)(
     void *data, const struct archive_entry *entry, struct error *error);
 
 /*
+ * The read barrier: wait until the server has every entry that was committed before the call. If it
+ * cannot confirm that, warn on standard error, and say where its log ends.
+ */
+MUST_USE enum err console_entries_await(struct console *console, struct error *error);
+
+/*
  * Call `on_entry` for `count` (0: all) committed entries with their bodies, starting at `from`.
  * With `is_following`, also for future entries. An error from the callback ends the call.
  */

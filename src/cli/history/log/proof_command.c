@@ -17,6 +17,7 @@
 #include "cli/console_proof.h"
 #include "cli/copy/copy_verify.h"
 #include "cli/data_log.h"
+#include "cli/history/log/console_entries.h"
 #include "cli/history/log/console_log.h"
 #include "cli/history/log/named_entry.h"
 #include "cli/history/log/since_file.h"
@@ -175,6 +176,9 @@ static enum exit_code fetch_and_print(const struct arguments *arguments, const c
         err = read_from_directory(arguments->data, request, &answer, &error);
     } else {
         err = console_open(&console, arguments, &error);
+        if (err == ERR_OK && strcmp(request->path, "key") != 0) {
+            err = console_entries_await(&console, &error);
+        }
         if (err == ERR_OK) {
             err = read_from_server(&console, request, &answer, &error);
         }
