@@ -14,12 +14,15 @@
 #include "cli/console_query.h"
 #include "cli/doctor/cluster_check.h"
 #include "cli/history/fork/console_fork.h"
+#include "cli/history/log/console_entries.h"
 #include "cli/join_token.h"
 #include "cli/number_text.h"
 #include "cli/output/shown_print.h"
 #include "cli/recovery/backup_status.h"
 #include "cli/recovery/member_survey.h"
 #include "server/join_record.h"
+#include "state/guard.h"
+#include "state/level.h"
 
 enum { BODY_MAX = 64 << 10, WARNED_MS = 7 * 24 * 3600 * 1000 };
 enum { DRAIN_MS = 60000, DRAIN_POLL_MS = 100 };
@@ -343,11 +346,76 @@ static enum err ask_change(struct console *console, enum verb verb, uint64_t id,
                : err;
 }
 
+/* The records of the members that remain. A removal holds only while they are as it saw them, so
+ * that two removals cannot each count on the other's server. */
+struct remaining {
+    char names[PEERS_MAX][JOIN_RECORD_NAME_MAX];
+    struct guard guards[PEERS_MAX];
+    uint32_t count;
+    struct replica_member *member; /* Whose record is being read. */
+};
+
+/* A server that is marked as removed is about to exit. */
+static enum err on_remaining(void *data, const struct state_record *record, struct error *error)
+{
+    struct remaining *remaining = data;
+    struct join_server server;
+
+    (void)error;
+    TRY(join_record_decode_server(record->body, &server));
+    remaining->guards[remaining->count].revision = record->revision;
+    remaining->member->is_connected &= !server.is_removed;
+    return ERR_OK;
+}
+
+static enum err read_remaining(struct console *console, struct replica_status *status, uint64_t id,
+    struct remaining *remaining, struct error *error)
+{
+    for (uint32_t i = 0; i < status->members_count; i++) {
+        struct state_query query = {.kind = STATE_QUERY_GET};
+        char *name = remaining->names[remaining->count];
+
+        remaining->member = &status->members[i];
+        if (remaining->member->id != id) {
+            join_record_name_server(remaining->member->id, name);
+            query.key = object_key_of(JOIN_RECORD_GROUP, JOIN_RECORD_SERVERS, "", name);
+            remaining->guards[remaining->count] = (struct guard){.key = query.key};
+            TRY(console_query_read(console, &query, on_remaining, remaining, error));
+            remaining->count++;
+        }
+    }
+    return ERR_OK;
+}
+
+/* A lost member can hold the cluster at a level without guards, and must be removable. */
+static enum err write_guarded(struct console *console, const struct operation *operations,
+    uint32_t count, const struct remaining *remaining, struct error *error)
+{
+    AUTO(buffer_deinit) struct buffer body = {.size_max = BODY_MAX};
+    struct console_outcome outcome;
+    unsigned level;
+    enum err err;
+
+    TRY(console_entries_level(console, &level, error));
+    err = join_record_encode_body(console->env, operations, count, &body);
+    if (err == ERR_OK && level >= LEVEL_EXTENSIONS) {
+        err = guard_encode(remaining->guards, remaining->count, &body);
+    }
+    if (err == ERR_OK) {
+        TRY(console_propose(console, COMMAND_OBJECTS, buffer_bytes(&body), &outcome, error));
+        err = outcome.result;
+    }
+    if (err == ERR_STALE) {
+        return error_set(error, err, "another server is being removed at the same time");
+    }
+    return err == ERR_OK ? err : error_set(error, err, "%s", err_text(err));
+}
+
 /* Mark the server's number as removed for good, so that the server cannot come back by itself, and
  * take back what it has: the API and the nodes are closed to it from now on. An API record without
  * an address tells audit reports that the server `is_drained`. */
-static enum err mark_removed(
-    struct console *console, uint64_t id, const char *address, bool is_drained, struct error *error)
+static enum err mark_removed(struct console *console, uint64_t id, const char *address,
+    bool is_drained, const struct remaining *remaining, struct error *error)
 {
     AUTO(buffer_deinit) struct buffer api = {.size_max = BODY_MAX};
     AUTO(buffer_deinit) struct buffer server = {0};
@@ -358,7 +426,6 @@ static enum err mark_removed(
         {.kind = OPERATION_PUT}, {.kind = OPERATION_PUT}, {.kind = OPERATION_PUT}};
     const uint32_t count = is_drained ? 3 : 2;
     struct console_object known[3];
-    struct console_outcome outcome;
     enum err err = ERR_OK;
 
     join_record_name_server(id, name);
@@ -386,7 +453,7 @@ static enum err mark_removed(
     operations[0].payload = buffer_bytes(&server);
     operations[1].payload = buffer_bytes(&revocation);
     operations[2].payload = buffer_bytes(&api);
-    return err == ERR_OK ? console_write(console, operations, count, &outcome, error)
+    return err == ERR_OK ? write_guarded(console, operations, count, remaining, error)
                          : error_set(error, err, "%s", err_text(err));
 }
 
@@ -482,9 +549,14 @@ static enum err confirm_removal(
     return ERR_OK;
 }
 
+struct stop {
+    bool has_begun; /* The server has answered DRAIN. */
+    enum drain_state state;
+};
+
 /* The server that the console is connected to may have an address that only the others reach. */
 static enum err drain(struct console *console, const struct replica_member *member,
-    enum drain_state *state, struct error *error)
+    struct stop *stop, struct error *error)
 {
     AUTO(console_close) struct console other = {0};
     struct arguments arguments = *console->arguments;
@@ -497,14 +569,15 @@ static enum err drain(struct console *console, const struct replica_member *memb
         asked = &other;
         err = console_open(&other, &arguments, error);
     }
-    for (unsigned polls = 0; err == ERR_OK && *state == DRAIN_RUNNING; polls++) {
+    for (unsigned polls = 0; err == ERR_OK && stop->state == DRAIN_RUNNING; polls++) {
         (void)!env_posix_pause(asked->env, DRAIN_POLL_MS);
         if (asked->is_interrupted) {
             return error_set(error, ERR_CANCELED, "interrupted");
         }
         err = polls < DRAIN_MS / DRAIN_POLL_MS
-                  ? ask_change(asked, VERB_DRAIN, member->id, state, error)
+                  ? ask_change(asked, VERB_DRAIN, member->id, &stop->state, error)
                   : error_set(error, ERR_TIMEOUT, "its API did not stop in time");
+        stop->has_begun |= err == ERR_OK;
     }
     return err;
 }
@@ -518,19 +591,18 @@ static bool must_drain(const struct replica_member *member)
 
 /* Have the member finish its requests and log their audit records. Updates `record`. */
 static enum err stop_member(struct console *console, struct status_record *record, uint64_t id,
-    bool *out_is_drained, struct error *error)
+    struct stop *stop, struct error *error)
 {
     const struct replica_member *member = find_member(&record->replica, id);
-    enum drain_state state = DRAIN_RUNNING;
     struct error failure = {0};
     enum err err;
 
     if (!member->is_connected) {
         return ERR_OK;
     }
-    err = drain(console, member, &state, &failure);
+    err = drain(console, member, stop, &failure);
     if (err == ERR_CANCELED) {
-        return error_set(error, err, "interrupted; the server was not removed");
+        return error_set(error, err, "interrupted");
     }
     TRY(console_query_status(console, record, error));
     member = find_member(&record->replica, id);
@@ -542,39 +614,56 @@ static enum err stop_member(struct console *console, struct status_record *recor
             "the loss of its latest audit records with --allow-data-loss",
             id, failure.text);
     }
-    *out_is_drained = state == DRAIN_COMPLETE;
-    return check_majority(&record->replica, id, error);
+    return ERR_OK;
+}
+
+/* Stop the member, and mark it if the others can still go on without it. Updates `record`. */
+static enum err retire_member(struct console *console, struct status_record *record, uint64_t id,
+    struct stop *stop, struct error *error)
+{
+    struct remaining remaining = {0};
+    char address[ENV_ADDRESS_MAX];
+
+    (void)snprintf(address, sizeof address, "%s", find_member(&record->replica, id)->address);
+    TRY(stop_member(console, record, id, stop, error));
+    TRY(read_remaining(console, &record->replica, id, &remaining, error));
+    TRY(check_majority(&record->replica, id, error));
+    return mark_removed(console, id, address, stop->state == DRAIN_COMPLETE, &remaining, error);
 }
 
 static enum err remove_member(struct console *console, uint64_t id, struct error *error)
 {
     struct status_record record;
     const struct replica_status *status = &record.replica;
-    const struct replica_member *member;
-    char address[ENV_ADDRESS_MAX];
-    bool is_drained = false;
+    struct stop stop = {.state = DRAIN_RUNNING};
+    enum err err;
 
     TRY(console_status(console, &record, error));
-    member = find_member(status, id);
-    if (member == NULL) {
+    if (find_member(status, id) == NULL) {
         return error_set(error, ERR_NOT_FOUND, "there is no member %" PRIu64, id);
     }
     if (status->members_count == 1) {
         return error_set(error, ERR_FORBIDDEN, "the last member cannot be removed");
     }
-    (void)snprintf(address, sizeof address, "%s", member->address);
     TRY(check_majority(status, id, error));
     TRY(check_room(console, &record, id, error));
     if (!console->arguments->allow_data_loss) {
         TRY(member_survey_await_copy(console, &record, id, error));
     }
-    TRY(stop_member(console, &record, id, &is_drained, error));
-    TRY(mark_removed(console, id, address, is_drained, error));
+    err = retire_member(console, &record, id, &stop, error);
+    if (err != ERR_OK && stop.has_begun) {
+        (void)fprintf(stderr,
+            "Warning: server %" PRIu64
+            " has stopped its API, but is still a member. Run the command "
+            "again, or the server exits after a minute and must be restarted.\n",
+            id);
+    }
+    TRY(err);
     if (status->leader_id == id) {
         TRY(ask_change(console, VERB_TRANSFER, 0, NULL, error));
     }
     TRY(confirm_removal(console, id, ask_change(console, VERB_REMOVE, id, NULL, error), error));
-    if (!is_drained) {
+    if (stop.state != DRAIN_COMPLETE) {
         (void)fprintf(stderr,
             "Warning: server %" PRIu64 " did not confirm a graceful stop, so the audit log may "
             "lack its last requests.\n",

@@ -6,6 +6,7 @@ that following the advice works. A removal loses nothing, and a backup needs no 
     members_test.py RECKON
 """
 
+import contextlib
 import json
 import os
 import pathlib
@@ -21,6 +22,7 @@ from tests.e2e.server_group import expect
 from tests.support.polling import TIMEOUT_S, wait_for
 
 SECRETS = "/api/v1/namespaces/default/secrets"
+SLOW_BODY = b'{"metadata": {"generateName": "slow-"}}'
 
 
 class MovingGroup(server_group.Group):
@@ -89,24 +91,36 @@ def check_new_addresses(group):
     expect(group.create(3, "kept")[0] == 409, "the ConfigMap is still there")
 
 
+@contextlib.contextmanager
+def slow_request(group, number):
+    """Keeps the server draining until the body is sent, or the connection is closed."""
+    with group.tls.wrap_socket(socket.create_connection((group.ip(number), 6443), TIMEOUT_S),
+                               server_hostname=group.ip(number)) as slow:
+        slow.sendall(b"POST %s HTTP/1.1\r\nHost: api\r\nContent-Type: application/json\r\n"
+                     b"Content-Length: %d\r\n\r\n" % (SECRETS.encode(), len(SLOW_BODY)))
+        yield slow
+
+
+def begin_removal(group, number, asked):
+    drains = group.log(number).count("being removed")
+    command = subprocess.Popen([group.reckon, "member", "remove", str(group.status(number)["id"]),
+                                "--data", group.data(asked)], stderr=subprocess.PIPE, text=True)
+    wait_for("the server drains", lambda: group.log(number).count("being removed") > drains)
+    return command
+
+
 def remove(group, number, asked):
     """The server has counted reads that it has not logged, and has a request in flight."""
-    name, body = "read-%d" % number, b'{"metadata": {"generateName": "slow-"}}'
+    name = "read-%d" % number
     member = group.status(number)["id"]
     with group.connect(number) as client:
         client.ask("POST", SECRETS, {"metadata": {"name": name}, "stringData": {"a": "b"}})
         for _ in range(50):
             client.get(SECRETS + "/" + name)
-    with group.tls.wrap_socket(socket.create_connection((group.ip(number), 6443), TIMEOUT_S),
-                               server_hostname=group.ip(number)) as slow:
-        slow.sendall(b"POST %s HTTP/1.1\r\nHost: api\r\nContent-Type: application/json\r\n"
-                     b"Content-Length: %d\r\n\r\n" % (SECRETS.encode(), len(body)))
-        with subprocess.Popen([group.reckon, "member", "remove", str(member), "--data",
-                               group.data(asked)], stderr=subprocess.PIPE, text=True) as command:
-            wait_for("the server drains", lambda: "being removed" in group.log(number))
-            slow.sendall(body)
-            expect(slow.recv(12) == b"HTTP/1.1 201", "the request is finished")
-            warnings = command.stderr.read()
+    with slow_request(group, number) as slow, begin_removal(group, number, asked) as command:
+        slow.sendall(SLOW_BODY)
+        expect(slow.recv(12) == b"HTTP/1.1 201", "the request is finished")
+        warnings = command.stderr.read()
     expect(command.returncode == 0 and "Warning" not in warnings, warnings)
     expect(group.processes.pop(number).wait(TIMEOUT_S) == 2, "systemd does not restart the server")
     report = json.loads(group.run(1, "audit", "reads", "secrets/" + name, "-n", "default",
@@ -141,6 +155,11 @@ def check_backup_without_quorum(group):
     keys.write_text(group.run(1, "encryption", "key", "--timeout", "2").stdout)
     os.mkdir(os.path.dirname(group.data(5)))
     group.run(5, "snapshot", "restore", snapshot, "--encryption-keys", keys)
+    for words in (["show"], ["export"], ["export", "--format", "audit"], ["checkpoint"]):
+        done = group.run(1, "log", *words, "--timeout", "2")
+        expect("has no quorum or is behind, so any entries after" in done.stderr, done.stderr)
+    done = group.run(1, "history", "configmap/unseen", "-n", "default", check=False)
+    expect("no quorum or is behind" in " ".join(done.stderr.split()), done)
     group.start(2)
 
 
@@ -152,6 +171,24 @@ def check_removal_of_the_leader(group):
 
     wait_for("server 2 leads", leads)
     remove(group, 2, asked=2)
+
+
+def check_removals_at_once(group):
+    """Of two servers, one must remain, and its certificate must not be revoked."""
+    group.join_again(2)
+    wait_for("both vote", lambda: group.run(1, "member", "list").stdout.count("voter") == 2)
+    members = {number: group.status(number)["id"] for number in (1, 2)}
+    with slow_request(group, 1), slow_request(group, 2):
+        commands = {number: begin_removal(group, number, number) for number in members}
+    errors = {number: command.communicate()[1] for number, command in commands.items()}
+    kept = [number for number in members if commands[number].returncode != 0]
+    expect(len(kept) == 1 and "has stopped its API" in errors[kept[0]], errors)
+    revoked = group.run(kept[0], "object", "list", "reckon.dev/revocations").stdout
+    expect(not re.search(r"server-%d\b" % members[kept[0]], revoked), revoked)
+    expect(group.processes.pop(3 - kept[0]).wait(TIMEOUT_S) == 2, "the other one exits")
+    group.kill(kept[0])
+    group.start(kept[0])
+    expect(group.create(kept[0], "survived")[0] == 201, "the cluster accepts writes")
 
 
 def check_restore_at_an_address(group):
@@ -177,7 +214,8 @@ def main():
         group.begin(3)
         for check in (check_wrong_clock, check_wiped_server, check_new_addresses,
                       check_refused_removal, check_removal, check_backup_without_quorum,
-                      check_removal_of_the_leader, check_restore_at_an_address):
+                      check_removal_of_the_leader, check_restore_at_an_address,
+                      check_removals_at_once):
             check(group)
 
 
