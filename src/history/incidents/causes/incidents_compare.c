@@ -145,13 +145,40 @@ static enum err on_version(void *data, const struct past_change *change)
                                                                                     : ERR_OK;
 }
 
+static enum err on_first_change(void *data, const struct past_change *change)
+{
+    if (change->before == NULL && !incidents_is_change(change)) {
+        *(uint64_t *)data = change->revision;
+    }
+    return ERR_CANCELED;
+}
+
+/* The first revision from `from` on at which the log has the object as it was then. A mirror may
+ * import it after the pod that was made from it. */
+static uint64_t find_known(
+    struct incident_search *search, struct bytes key, uint64_t from, uint64_t to)
+{
+    uint64_t known = from > search->oldest.revision ? from : search->oldest.revision;
+    AUTO(object_release) struct object *object = incidents_get(search, key, known);
+
+    if (object != NULL) {
+        return known;
+    }
+    incidents_walk(search, (struct past_walk){.scope.key = key,
+                               .after = known,
+                               .to = to,
+                               .on_change = on_first_change,
+                               .data = &known});
+    return known;
+}
+
 /* The working pod got the object at revision `from`, and the failing one at `to`. */
 static void compare_object(
     struct comparison *comparison, struct bytes key, uint64_t from, uint64_t to)
 {
     struct incident_analysis *analysis = comparison->analysis;
     struct incident_search *search = analysis->search;
-    const uint64_t first = from > search->oldest.revision ? from : search->oldest.revision;
+    const uint64_t first = find_known(search, key, from, to);
     AUTO(object_release) struct object *base = incidents_get(search, key, first);
     AUTO(object_release) struct object *last = incidents_get(search, key, to);
 

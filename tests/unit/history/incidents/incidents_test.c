@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/incidents/incidents.h"
 
+#include "state/mirror.h"
 #include "unit/history/gap_rig.h"
 #include "unit/history/incidents/workload_rig.h"
 
@@ -40,6 +41,22 @@ TEST_WITH(a_policy_that_needs_the_registry_is_the_cause, setup, teardown)
     start_web();
     change = put_deployment(2, "v1', imagePullPolicy: 'Always");
     (void)put_pod("new", "v2", PULLING);
+    assert_int_equal(blamed(only_item(ask(""))), change);
+}
+
+TEST_WITH(a_mirror_may_import_a_pod_before_what_it_was_made_from, setup, teardown)
+{
+    const struct bytes method = past.method;
+    uint64_t change;
+
+    past.method = bytes_of_string(MIRROR_BY_INITIAL);
+    (void)put_ready_pod("old", "v1");
+    (void)put_deployment(1, "v1");
+    past.time_ms += MINUTE_MS;
+    (void)put_settings("fast");
+    past.method = method;
+    change = put_deployment(2, "v2");
+    (void)put_pod("new", "v2", CRASHING(1));
     assert_int_equal(blamed(only_item(ask(""))), change);
 }
 
