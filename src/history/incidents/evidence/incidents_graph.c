@@ -99,6 +99,25 @@ static bool selects(const struct object *service, struct doc labels, struct aren
            label_selector_matches(&selector, &labels);
 }
 
+bool incidents_is_selected(
+    struct incident_search *search, const struct object_map *objects, const struct object *workload)
+{
+    struct incident_cursor cursor;
+    const struct object *service;
+    struct doc labels;
+
+    arena_reset(&search->scratch);
+    labels = labels_of(workload, &search->scratch);
+    incidents_seek(
+        &cursor, objects, KIND_SERVICE, incidents_parts(object_key_encoded(workload)).namespace);
+    while ((service = incidents_next(&cursor)) != NULL) {
+        if (selects(service, labels, &search->scratch)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* -- Inputs ------------------------------------------------------------------------------------ */
 
 static void add_input(struct incident_analysis *top, struct incident_input input)

@@ -623,6 +623,9 @@ static bool may_repair(const struct rewind *rewind, const struct past_change *ch
     if (incidents_has_pods(kind) && change->before != NULL && change->after != NULL) {
         return incidents_changes_calls(rewind->reversal->search, change, true);
     }
+    if (incidents_has_pods(kind) && change->before == NULL) {
+        return incidents_is_selected(rewind->reversal->search, &rewind->state, change->after);
+    }
     return change->before != NULL || (kind != KIND_NAMESPACE && kind != KIND_INGRESS);
 }
 

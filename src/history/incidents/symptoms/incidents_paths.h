@@ -75,6 +75,10 @@ bool incidents_changes_alias(const struct past_change *change);
 bool incidents_changes_calls(
     struct incident_search *search, const struct past_change *change, bool is_caller);
 
+/* incidents_graph.c: whether a Service in `objects` selects the workload. Resets `scratch`. */
+bool incidents_is_selected(struct incident_search *search, const struct object_map *objects,
+    const struct object *workload);
+
 bool incidents_is_host_conflict(const struct breakage_finding *finding);
 
 /* Whether the change can have broken or repaired the path of `suspect`, which is in `state`. */
