@@ -150,7 +150,7 @@ class Simulation(clusters.Cluster):
         data = str(self.folder / "data")
         process, kubeconfig = daemon.simulate(self.reckon, data, 2)
         self.stack.callback(process.wait)
-        self.stack.callback(process.kill)
+        self.stack.callback(process.terminate)  # It then waits for its server, which writes files.
         config = https.Kubeconfig(kubeconfig)
         self.kubeconfig, self.data, self.ca = kubeconfig, data, data + "/server1/pki/ca.crt"
         self.connect = lambda: https.Client(config.address, config.context())
