@@ -6,7 +6,7 @@ from tests.outages.client import manifest
 from tests.outages.scoring import scenario
 
 
-@scenario("SREGym internal_traffic_policy_local")
+@scenario("SREGym internal_traffic_policy_local", lacks_evidence=True)
 def local_traffic_policy(app):
     """The Service of db becomes node-local, and api runs on another node."""
     app.pod("db")["nodeSelector"] = {"kubernetes.io/hostname": "node1"}
@@ -44,7 +44,7 @@ def configmap_deleted(app):
     app.delete_pods("db")
 
 
-@scenario("ITBench crashing-kubernetes-workload-init-container")
+@scenario("ITBench crashing-kubernetes-workload-init-container", lacks_evidence=True)
 def init_script_broken(app):
     """The mounted script of an init container gets a typo. A harmless release runs it."""
     app.files("api")["migrate.sh"] = "echo migrated\n"
@@ -88,7 +88,7 @@ def node_cordoned(app):
     app.kubectl("set", "env", "deployment/api", "BUILD=42")
 
 
-@scenario("SREGym service_port_conflict")
+@scenario("SREGym service_port_conflict", lacks_evidence=True)
 def host_port_in_use(app):
     """api asks for a host port that an exporter holds."""
     app.add_workload("exporter")
