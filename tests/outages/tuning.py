@@ -211,7 +211,7 @@ def quota_lowered(app):
     app.kubectl("set", "env", "deployment/web", "THEME=spring")
 
 
-@scenario("SREGym persistent_volume_affinity_violation")
+@scenario("SREGym persistent_volume_affinity_violation", lacks_evidence=True)
 def moved_away_from_volume(app):
     """db is moved to a node that cannot reach its local volume."""
     app.add(manifest("PersistentVolumeClaim", "tables", spec={
