@@ -4,6 +4,7 @@
 #include "api/exchange_access.h"
 #include "api/history/past_access.h"
 #include "api/identity/exchange_identity.h"
+#include "base/text.h"
 
 #define LARGEST "reckon_memory_largest_user_bytes"
 
@@ -19,13 +20,22 @@ static struct bytes find_name(struct exchange *exchange)
                                              : exchange->actor.user;
 }
 
+/* Kubernetes' group of the service accounts of a namespace; empty for any other user. */
+static struct bytes find_group(struct exchange *exchange, struct bytes name)
+{
+    const struct bytes queue = past_access_queue_of(name);
+    const size_t prefix = strlen("system:serviceaccount:");
+
+    return queue.size < name.size ? text_format(&exchange->arena, "system:serviceaccounts:%.*s",
+                                        TEXT_OF(bytes_of(queue.base + prefix, queue.size - prefix)))
+                                  : bytes_of(NULL, 0);
+}
+
 struct memory_user *exchange_memory_find_user(struct exchange *exchange)
 {
-    const struct bytes name = find_name(exchange), queue = past_access_queue_of(name);
+    const struct bytes name = find_name(exchange);
 
-    return name.size > 0
-               ? memory_user_find(name, queue.size < name.size ? queue : bytes_of(NULL, 0))
-               : NULL;
+    return name.size > 0 ? memory_user_find(name, find_group(exchange, name)) : NULL;
 }
 
 static void on_token_verified(struct exchange *exchange)

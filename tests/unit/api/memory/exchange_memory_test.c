@@ -5,6 +5,7 @@
 #include "api/identity/exchange_identity.h"
 #include "base/auto.h"
 #include "base/doc_json.h"
+#include "base/text.h"
 #include "support/api_rig.h"
 #include "unit/unit.h"
 
@@ -77,6 +78,32 @@ TEST(a_foreign_token_counts_for_the_user_that_the_webhook_names)
     rig.front->shared.access.reviews = NULL;
     api_rig_deinit(&rig);
     assert_int_equal(memory_budget_used(), 0);
+}
+
+TEST(many_accounts_are_reported_as_the_group_of_their_namespace)
+{
+    enum { ACCOUNTS = 5 };
+    static const struct exchange_sink sink;
+    struct exchange *exchanges[ACCOUNTS];
+    struct memory_report report;
+
+    api_rig_init_simulated(&rig);
+    for (unsigned i = 0; i < ACCOUNTS; i++) {
+        struct exchange *exchange = exchange_create(&rig.front->shared, &sink, NULL);
+        struct memory_user *user;
+
+        exchanges[i] = exchange;
+        exchange->actor.user = text_format(&exchange->arena, "system:serviceaccount:shop:a%u", i);
+        user = exchange_memory_find_user(exchange);
+        exchange_memory_charge(exchange, user, 1 << 20);
+        memory_user_release(&user);
+    }
+    memory_user_report(&report);
+    assert_string_equal(report.user, "system:serviceaccounts:shop");
+    for (unsigned i = 0; i < ACCOUNTS; i++) {
+        exchange_destroy(&exchanges[i]);
+    }
+    api_rig_deinit(&rig);
 }
 
 TEST(without_room_a_watch_is_refused_and_a_request_that_ends_is_served)
