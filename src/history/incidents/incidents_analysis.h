@@ -210,6 +210,9 @@ void incidents_find_path(struct incident_analysis *analysis);
 /* Add all objects of a namespace to `objects`. */
 void incidents_load_namespace(struct incident_analysis *analysis, struct bytes namespace);
 
+/* Whether the Service selects a pod with these labels. */
+bool incidents_selects(const struct object *service, struct doc labels, struct arena *arena);
+
 /* Whether the failing workload uses or calls what the change has changed. Resets `scratch`. */
 bool incidents_is_on_path(struct incident_analysis *analysis, const struct past_change *change);
 

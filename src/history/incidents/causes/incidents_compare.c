@@ -19,6 +19,7 @@ struct comparison {
     struct incident_cause newest; /* The newest difference; its revision is 0 if there is none. */
     const struct release *release;
     bool has_several;
+    bool has_effect; /* The containers can see a difference: the pods differ beyond labels. */
     /* The object that is being compared, as the working pod and as the failing one got it. */
     struct object *base;
     struct diff net;
@@ -90,6 +91,20 @@ static const struct diff_field *find_difference(const struct incident_analysis *
         }
     }
     return NULL;
+}
+
+/* A label acts through what selects the pod, and the checks have judged that. */
+static bool differs_beyond_labels(
+    const struct incident_analysis *analysis, struct bytes key, const struct diff *net)
+{
+    for (uint32_t i = 0; i < net->count; i++) {
+        if (is_difference(analysis, key, &net->fields[i]) &&
+            (!text_contains(net->fields[i].path, "emplate.metadata.labels") ||
+                spec_has(analysis, "metadata.labels"))) {
+            return true;
+        }
+    }
+    return net->count == 0; /* The object was created or deleted. */
 }
 
 /* Whether the working pod could have been made from this version of the object as well. */
@@ -192,6 +207,7 @@ static void compare_object(
     comparison->base = base;
     arena_reset(&search->scratch);
     if (!is_like_base(comparison, key, last)) {
+        comparison->has_effect |= differs_beyond_labels(analysis, key, &comparison->net);
         incidents_walk(search, (struct past_walk){.scope.key = key,
                                    .after = first,
                                    .to = to,
@@ -338,6 +354,46 @@ static enum err on_path_change(void *data, const struct past_change *change)
     return should_stop(comparison) ? ERR_CANCELED : ERR_OK;
 }
 
+static enum err on_service_change(void *data, const struct past_change *change)
+{
+    struct comparison *comparison = data;
+    struct incident_analysis *analysis = comparison->analysis;
+    const struct incident_cause newest = comparison->newest;
+    struct bytes address;
+
+    if (change->before == NULL && incidents_is_change(change)) {
+        arena_reset(&analysis->search->scratch);
+        address = object_peek_text(change->after, "spec", "clusterIP");
+        if (address.size > 0 && !text_is(address, "None") &&
+            incidents_selects(change->after, analysis->labels, &analysis->search->scratch)) {
+            add_difference(comparison, change, bytes_of(NULL, 0));
+            comparison->newest = newest;
+        }
+    }
+    return should_stop(comparison) ? ERR_CANCELED : ERR_OK;
+}
+
+/* A container gets variables such as NAME_PORT for the Services that exist when it starts. Those of
+ * its own Service can override the program's settings, since both tend to have the same name. */
+static void compare_service_links(struct comparison *comparison)
+{
+    struct incident_analysis *analysis = comparison->analysis;
+    const struct doc *links = GET(&analysis->spec, PodSpec.enableServiceLinks);
+    const struct object_key_range range = incidents_range(KIND_SERVICE, analysis->namespace);
+    const uint64_t started =
+        incidents_revision_at(analysis->search, analysis->baseline.started_ms + SECOND_MS - 1);
+
+    if (links == NULL || links->boolean) {
+        incidents_walk(analysis->search,
+            (struct past_walk){.scope.range = &range,
+                .after =
+                    started > analysis->baseline.created ? started : analysis->baseline.created,
+                .to = find_loaded(analysis),
+                .on_change = on_service_change,
+                .data = comparison});
+    }
+}
+
 /* -- Later pods -------------------------------------------------------------------------------- */
 
 /* Whether the pod without the change stops being ready soon after the other one. */
@@ -409,10 +465,14 @@ static void compare(struct comparison *comparison)
         comparison->has_several |= comparison->net.count == 0 && kind != KIND_CRON_JOB;
     }
     if (kind != KIND_POD && is_mutated(comparison)) {
+        comparison->has_effect = true;
         compare_admission(comparison);
     }
     if (!incidents_is_waiting(analysis)) {
         compare_config(comparison);
+    }
+    if (comparison->newest.revision != 0 && incidents_is_running(analysis)) {
+        compare_service_links(comparison);
     }
     FOR_EACH (namespace, comparison->newest.revision != 0 ? &analysis->namespaces : NULL) {
         incidents_walk(analysis->search,
@@ -445,7 +505,8 @@ void incidents_find_compared(struct incident_analysis *analysis)
         return;
     }
     compare(&comparison);
-    if (cause->revision == 0 || comparison.has_several || has_failing_peer(analysis)) {
+    if (cause->revision == 0 || comparison.has_several || !comparison.has_effect ||
+        has_failing_peer(analysis)) {
         return;
     }
     cause->evidence = EVIDENCE_COMPARED;

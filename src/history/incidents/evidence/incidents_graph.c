@@ -89,7 +89,7 @@ static struct doc labels_of(const struct object *workload, struct arena *arena)
     return labels != NULL ? *labels : symptom_peek(workload, "metadata", "labels", arena);
 }
 
-static bool selects(const struct object *service, struct doc labels, struct arena *arena)
+bool incidents_selects(const struct object *service, struct doc labels, struct arena *arena)
 {
     struct doc wanted = symptom_peek(service, "spec", "selector", arena);
     struct label_selector selector;
@@ -111,7 +111,7 @@ bool incidents_is_selected(
     incidents_seek(
         &cursor, objects, KIND_SERVICE, incidents_parts(object_key_encoded(workload)).namespace);
     while ((service = incidents_next(&cursor)) != NULL) {
-        if (selects(service, labels, &search->scratch)) {
+        if (incidents_selects(service, labels, &search->scratch)) {
             return true;
         }
     }
@@ -241,7 +241,7 @@ static void expand_workload(struct graph *graph, const struct node *node, struct
     add_calls(graph, node, &workload);
     incidents_seek(&cursor, &top->objects, KIND_SERVICE, workload.namespace);
     while (node == graph->nodes && (service = incidents_next(&cursor)) != NULL) {
-        if (selects(service, workload.labels, &top->arena)) {
+        if (incidents_selects(service, workload.labels, &top->arena)) {
             (void)add(graph, (struct node){object_key_encoded(service), .is_upstream = true}, node,
                 "selector");
         }
@@ -263,7 +263,7 @@ static void expand_service(
             &cursor, &graph->top->objects, kinds[i], incidents_parts(node->key).namespace);
         while ((object = incidents_next(&cursor)) != NULL) {
             arena_reset(scratch);
-            if (selects(service, labels_of(object, scratch), scratch)) {
+            if (incidents_selects(service, labels_of(object, scratch), scratch)) {
                 (void)add(graph, (struct node){incidents_workload(object, scratch), node->calls},
                     node, "selector");
             }
@@ -456,7 +456,7 @@ static bool acts_on(
                object_text_has_name(object_peek_value(object, "spec", NULL), other.name);
     default:
         return is_service && kind != KIND_POD && incidents_has_pods(kind) &&
-               selects(target, labels_of(object, scratch), scratch);
+               incidents_selects(target, labels_of(object, scratch), scratch);
     }
 }
 

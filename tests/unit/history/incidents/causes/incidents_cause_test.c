@@ -309,6 +309,76 @@ TEST_WITH(nor_is_a_restart_of_the_workload, setup, teardown)
     (void)expect("data", change);
 }
 
+/* Roll out a template with a further label. Its pod crashes. */
+static uint64_t deploy_label(void)
+{
+    const struct app old = db;
+    const uint64_t change = put(KIND_DEPLOYMENT, "data", "db",
+        FORMAT("{metadata: {generation: %d}, spec: {replicas: 1, template: {metadata: {labels: "
+               "{app: db, team: a}}, spec: " TEMPLATE "}}}}",
+            ++db.generation, db.container, ""));
+
+    put_pod(&old, NULL);
+    db.pod++;
+    put_pod(&db, CRASHING);
+    return change;
+}
+
+TEST_WITH(a_label_alone_is_only_listed, setup, teardown)
+{
+    const uint64_t change = deploy_label();
+
+    (void)expect_row(expect("data", 0), 0, change);
+}
+
+TEST_WITH(a_label_is_named_if_the_pod_reads_it, setup, teardown)
+{
+    run(&db, "env: [{name: T, valueFrom: {fieldRef: {fieldPath: \"metadata.labels['team']\"}}}]");
+    (void)expect("data", deploy_label());
+}
+
+TEST_WITH(a_label_is_named_if_admission_has_altered_the_pod, setup, teardown)
+{
+    db.injected = ", workingDir: /injected";
+    (void)expect("data", deploy_label());
+}
+
+TEST_WITH(a_label_is_named_with_the_rest_of_its_change, setup, teardown)
+{
+    db.container = "args: [typo]";
+    (void)expect("data", deploy_label());
+}
+
+static uint64_t put_addressed_service(const char *name, const char *app, const char *address)
+{
+    return put(KIND_SERVICE, "data", name,
+        FORMAT("spec: {clusterIP: %s, selector: {app: %s}, ports: [{port: 80, protocol: TCP, "
+               "targetPort: 8080}]}",
+            address, app));
+}
+
+TEST_WITH(the_variables_of_its_new_service_are_a_second_difference, setup, teardown)
+{
+    const uint64_t service = put_addressed_service("sql", "db", "10.96.0.7");
+    const uint64_t edit = put_settings(&db, "MODE: slow");
+
+    evict_pod(&db, false);
+    assert_non_null(find_row(expect_marked(expect("data", 0), edit), service));
+}
+
+TEST_WITH(an_older_or_headless_service_or_that_of_others_is_no_difference, setup, teardown)
+{
+    uint64_t change;
+
+    (void)put_addressed_service("sql", "db", "10.96.0.7");
+    run(&db, db.container);
+    (void)put_addressed_service("peers", "db", "None");
+    (void)put_addressed_service("cache", "cache", "10.96.0.8");
+    change = put_settings(&db, "MODE: fsat");
+    evict_pod(&db, false);
+    (void)expect("data", change);
+}
+
 TEST_WITH(an_edit_that_was_taken_back_is_no_second_difference, setup, teardown)
 {
     uint64_t change;
