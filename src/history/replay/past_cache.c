@@ -80,6 +80,11 @@ static bool has(const struct past_cache_group *group, const struct archive *arch
            index - group->first < group->count;
 }
 
+static size_t size_of(const struct past_cache_group *group)
+{
+    return group->bytes.capacity + group->entries.capacity;
+}
+
 /* Return the group that holds the entry, or a new one if there is room, or else the least recently
  * used idle one. Returns `spare` if all are being read. */
 static struct past_cache_group *choose(struct past_cache *cache, const struct archive *archive,
@@ -97,7 +102,7 @@ static struct past_cache_group *choose(struct past_cache *cache, const struct ar
         if (group->readers == 0 && (chosen == spare || group->used < chosen->used)) {
             chosen = group;
         }
-        size += group->bytes.capacity + group->entries.capacity;
+        size += size_of(group);
     }
     if (cache->groups == NULL) {
         cache->groups = malloc(PAST_CACHE_GROUPS_MAX * sizeof *cache->groups);
@@ -110,13 +115,51 @@ static struct past_cache_group *choose(struct past_cache *cache, const struct ar
     return chosen;
 }
 
+/* Large groups can take the places of many small ones. Returns the least recently used idle group
+ * if the cache has too much beside `newest`, and otherwise NULL. */
+static struct past_cache_group *find_excess(
+    struct past_cache *cache, const struct past_cache_group *newest)
+{
+    struct past_cache_group *oldest = NULL;
+    unsigned count = 0;
+    size_t size = 0;
+
+    for (unsigned i = 0; i < cache->count; i++) {
+        struct past_cache_group *group = &cache->groups[i];
+
+        if (group == newest || size_of(group) == 0) {
+            continue;
+        }
+        count++;
+        size += size_of(group);
+        if (group->readers == 0 && (oldest == NULL || group->used < oldest->used)) {
+            oldest = group;
+        }
+    }
+    return count >= PAST_CACHE_GROUPS && size > cache->size_wanted ? oldest : NULL;
+}
+
+static void trim(struct past_cache *cache, const struct past_cache_group *newest)
+{
+    struct past_cache_group *excess;
+
+    while ((excess = find_excess(cache, newest)) != NULL) {
+        group_deinit(excess);
+        *excess = (struct past_cache_group){0};
+    }
+}
+
 enum err past_cache_read(struct past_cache *cache, const struct archive_ops *ops,
     struct archive *archive, uint64_t index, archive_entry_fn on_entry, void *data)
 {
     AUTO(group_deinit) struct past_cache_group spare = {0};
     struct past_cache_group *group = choose(cache, archive, index, &spare);
-    enum err err = has(group, archive, index) ? ERR_OK : fill(group, ops, archive, index);
+    enum err err = ERR_OK;
 
+    if (!has(group, archive, index)) {
+        err = fill(group, ops, archive, index);
+        trim(cache, group);
+    }
     group->used = ++cache->clock;
     group->readers++;
     for (; err == ERR_OK && has(group, archive, index); index++) {

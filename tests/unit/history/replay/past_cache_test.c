@@ -64,6 +64,30 @@ TEST_WITH(a_recently_used_group_is_read_once, begin, end)
     past_cache_deinit(&cache);
 }
 
+TEST_WITH(large_groups_do_not_take_the_places_of_all_small_ones, begin, end)
+{
+    enum { COUNT = 16, SMALL = COUNT * ARCHIVE_GROUP_MAX, LARGE_SIZE = 300 << 10 };
+    unsigned entries = 0;
+    size_t size = 0;
+
+    assert_int_equal(archive_rig_append(&rig, SMALL, 50), ERR_OK);
+    assert_int_equal(archive_rig_append(&rig, COUNT, LARGE_SIZE), ERR_OK);
+    cache.size_wanted = (size_t)2 * LARGE_SIZE;
+    for (unsigned i = 1; i <= COUNT; i++) {
+        assert_int_equal(read_at((uint64_t)i * ARCHIVE_GROUP_MAX, count, &entries), ERR_OK);
+    }
+    assert_int_equal(cache.count, COUNT);
+    for (unsigned i = 1; i <= COUNT; i++) {
+        assert_int_equal(read_at(SMALL + i, count, &entries), ERR_OK);
+    }
+    assert_int_equal(entries, 2 * COUNT);
+    for (unsigned i = 0; i < cache.count; i++) {
+        size += cache.groups[i].bytes.capacity;
+    }
+    assert_in_range(size, PAST_CACHE_GROUPS * LARGE_SIZE, 2 * PAST_CACHE_GROUPS * LARGE_SIZE);
+    past_cache_deinit(&cache);
+}
+
 /* At the last entry of each group, start a nested read in the next group. */
 static enum err descend(void *data, const struct archive_entry *entry)
 {
