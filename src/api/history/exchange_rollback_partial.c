@@ -55,7 +55,7 @@ static bool asks_for_all(const struct exchange_rollback *rollback)
         scope->kind == NULL || (scope->kind->builtin == KIND_NAMESPACE && !scope->omits_contents);
 
     return rollback->has_until && !rollback->options.is_exact &&
-           (!is_area ||
+           (!is_area || HAS(&rollback->request, RollbackRequest.revision) ||
                text_contains(GET_TEXT(&rollback->request, RollbackRequest.command), "revert"));
 }
 

@@ -296,13 +296,25 @@ static bool is_assigned(
     }
 }
 
+static bool is_stopped_by_hand(
+    struct check *check, const struct check_subject *subject, const struct view *view)
+{
+    const struct doc workload = check_open(check, subject->kind, view_get(view, &subject->key));
+
+    return HAS(&workload, Workload.spec.replicas) &&
+           GET_INT(&workload, Workload.spec.replicas) == 0 &&
+           rollback_managers_is_switched_off(view, subject->kind, &subject->key, &check->scratch);
+}
+
 static bool is_autoscaled(struct check *check, const struct check_subject *subject)
 {
     const struct doc before = check_open(check, subject->kind, subject->before);
 
     return is_controlled(subject, subject->end) || rollback_managers_scaler(&before).size > 0 ||
-           rollback_managers_autoscaler(check->end, subject->kind, &subject->key, &check->scratch)
-                   .size > 0;
+           (rollback_managers_autoscaler(check->end, subject->kind, &subject->key, &check->scratch)
+                       .size > 0 &&
+               !is_stopped_by_hand(check, subject, check->end) &&
+               !is_stopped_by_hand(check, subject, check->source->then));
 }
 
 bool check_allows_field(struct check *check, const struct check_subject *subject,

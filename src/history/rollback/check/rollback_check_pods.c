@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
+#include "history/rollback/kinds/rollback_pending_rollout.h"
 #include "history/rollback/scope/rollback_history.h"
 #include "history/rollback/scope/rollback_owner.h"
 #include "schema/builtin.h"
@@ -27,6 +28,7 @@ struct pods {
     struct check *check;
     struct map former; /* At the target: struct image, by workload and image name. */
     struct map latest; /* Now: struct image, by namespace and image name. */
+    struct map held;   /* At the target: the name_place() of pods that a rollout had left out. */
     /* The pod and the container that are being visited. */
     const struct object *pod, *top;
     const struct schema_kind *top_kind;
@@ -40,6 +42,7 @@ static void pods_deinit(struct pods *pods)
 {
     map_deinit(&pods->former);
     map_deinit(&pods->latest);
+    map_deinit(&pods->held);
 }
 
 static void visit_containers(struct pods *pods, void (*visit)(struct pods *pods))
@@ -254,6 +257,62 @@ static bool has_reverted_template(const struct pods *pods)
            (object_created_revision(origin) > revision && have_same_spec(&then, &wanted));
 }
 
+/* Whether the workload, as it is in `view`, would not roll its template out to the pod. */
+static bool is_held(const struct pods *pods, const struct view *view)
+{
+    const struct object_key top = lookup_key(pods->top);
+    const struct doc workload = check_open(pods->check, pods->top_kind, view_get(view, &top));
+
+    return workload.type != DOC_NULL &&
+           rollback_pending_rollout_obstacle(pods->top_kind->builtin, GET(&workload, Workload.spec),
+               lookup_key(pods->pod).name) != NULL;
+}
+
+/* Only the pods of a StatefulSet are not interchangeable. */
+static struct bytes name_place(const struct pods *pods, struct arena *arena)
+{
+    const struct object_key top = lookup_key(pods->top);
+    const struct bytes place =
+        pods->top_kind->builtin == KIND_STATEFUL_SET ? lookup_key(pods->pod).name : top.name;
+
+    return text_format(
+        arena, "%.*s/%s/%.*s", TEXT_OF(top.namespace), pods->top_kind->plural, TEXT_OF(place));
+}
+
+/* Whether the pod has the template that its workload has at the target. */
+static bool has_target_template(const struct pods *pods, const struct view *view)
+{
+    const struct object_key top = lookup_key(pods->top), origin = find_origin(pods);
+    const struct doc has = template_in(pods, view, &origin);
+    const struct doc wanted = template_in(pods, pods->check->source->then, &top);
+
+    return has.type == DOC_NULL || have_same_spec(&has, &wanted);
+}
+
+static void add_held(struct pods *pods)
+{
+    struct check *check = pods->check;
+    const struct view *then = check->source->then;
+
+    if (is_held(pods, then) && !has_target_template(pods, then) && check->tree.err == ERR_OK) {
+        const struct bytes name = name_place(pods, &check->arena);
+
+        check->tree.err = name.size > 0 ? map_set(&pods->held, name, pods) : ERR_TOO_BIG;
+    }
+}
+
+/* Whether the plan pauses a rollout again that has reached the pod since the target. The
+ * workload's fields are then as at the target, but its pods are not. */
+static bool has_passed_hold(const struct pods *pods)
+{
+    struct check *check = pods->check;
+
+    return map_get(&pods->held, name_place(pods, &check->scratch)) != NULL &&
+           object_created_revision(pods->pod) > view_stat(check->source->then)->revision &&
+           !is_held(pods, check->source->now) && is_held(pods, check->end) &&
+           has_target_template(pods, check->source->now);
+}
+
 /* -- Images ------------------------------------------------------------------------------------ */
 
 static struct bytes name_image(const struct pods *pods, struct arena *arena, bool by_workload)
@@ -395,6 +454,10 @@ static void compare_pod(struct pods *pods)
     pods->why = bytes_of_string(is_of_restored && has_reverted_template(pods)
                                     ? "it has the reverted template, and would keep running"
                                     : "");
+    if (pods->why.size == 0 && has_passed_hold(pods)) {
+        pods->why = bytes_of_string("it keeps a template that was rolled out after the target; "
+                                    "revert the change of the template instead");
+    }
     visit_containers(pods, compare_values);
     if (pods->why.size > 0) {
         check_report(check, builtin_kind(KIND_POD), &key, pods->why);
@@ -461,8 +524,10 @@ void check_pods(struct check *check)
 
     check_init_map(check, &pods.former);
     check_init_map(check, &pods.latest);
+    check_init_map(check, &pods.held);
     for (lookup_list_all(&list, source->then, KIND_POD); next_pod(&pods, &list, source->then);) {
         visit_containers(&pods, add_former);
+        add_held(&pods);
     }
     for (lookup_list_all(&list, source->now, KIND_POD); next_pod(&pods, &list, source->now);) {
         visit_containers(&pods, add_latest);

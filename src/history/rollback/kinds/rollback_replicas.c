@@ -107,8 +107,9 @@ static struct bytes find_scaler(struct rollback_planner *planner,
 {
     struct bytes tool = rollback_managers_scaler(&subject->is);
     const struct doc *autoscaler = planned_autoscaler(planner, subject);
-    bool is_zero = GET_INT(&subject->is, Workload.spec.replicas) == 0 ||
-                   GET_INT(target, Workload.spec.replicas) == 0;
+    const struct rollback_source *source = planner->source;
+    const bool is_zero_now = GET_INT(&subject->is, Workload.spec.replicas) == 0;
+    const bool is_zero = is_zero_now || GET_INT(target, Workload.spec.replicas) == 0;
 
     if (returns_to_deployment(planner, subject)) {
         return bytes_of_string("its Deployment");
@@ -118,7 +119,9 @@ static struct bytes find_scaler(struct rollback_planner *planner,
     }
     /* Scaling to zero by hand switches a HorizontalPodAutoscaler off. */
     if (autoscaler == NULL ||
-        (is_zero && GET_INT(autoscaler, HorizontalPodAutoscalerSpec.minReplicas) != 0)) {
+        (is_zero && (GET_INT(autoscaler, HorizontalPodAutoscalerSpec.minReplicas) != 0 ||
+                        rollback_managers_is_switched_off(is_zero_now ? source->now : source->then,
+                            subject->kind, &subject->key, source->arena)))) {
         return bytes_of(NULL, 0);
     }
     return bytes_of_string("a HorizontalPodAutoscaler");

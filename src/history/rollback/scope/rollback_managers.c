@@ -2,6 +2,7 @@
 #include "history/rollback/scope/rollback_managers.h"
 
 #include "base/text.h"
+#include "controllers/autoscaler/autoscaler_reference.h"
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/replay/authors/authorship.h"
@@ -85,6 +86,23 @@ struct bytes rollback_managers_autoscaler(const struct view *view, const struct 
         }
     }
     return first;
+}
+
+bool rollback_managers_is_switched_off(const struct view *view, const struct schema_kind *kind,
+    const struct object_key *key, struct arena *arena)
+{
+    const struct object_key name = lookup_key_in(KIND_HORIZONTAL_POD_AUTOSCALER, key->namespace,
+        rollback_managers_autoscaler(view, kind, key, arena));
+    const struct object *autoscaler = view_get(view, &name);
+    const struct arena_mark mark = arena_mark(arena);
+    struct doc doc;
+    const bool is_off =
+        autoscaler == NULL ||
+        object_doc_of(autoscaler, object_doc_kind(&name), 0, arena, &doc) != ERR_OK ||
+        autoscaler_reference_is_disabled(&doc, &(struct scale_target){0});
+
+    arena_release(arena, mark);
+    return is_off;
 }
 
 const struct doc *rollback_managers_fields(const struct doc *entry)

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A rollback reaches its target, or says what it leaves. */
+#include "api/history/exchange_rollback_impl.h"
 #include "base/auto.h"
 #include "base/text.h"
+#include "schema/history/history_field.h"
 #include "state/command.h"
 #include "state/level.h"
 #include "support/rollback_rig.h"
@@ -391,4 +393,44 @@ TEST_WITH(
         "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"Unknown\"}]}}");
     rollback_rig_ask(SHOP, 409);
     assert_true(rollback_rig_says("would wait for pod db-0, whose node n is not ready"));
+}
+
+#define PARTITION(n) "{\"spec\":{\"updateStrategy\":{\"rollingUpdate\":{\"partition\":" #n "}}}}"
+
+TEST_WITH(a_rollout_that_has_passed_the_restored_partition_is_partial, rollback_rig_setup,
+    rollback_rig_teardown)
+{
+    rollback_rig_create_set(2, "");
+    rollback_rig_settle();
+    rollback_rig_patch("statefulsets/db", PARTITION(1));
+    rollback_rig_mark();
+    rollback_rig_patch("statefulsets/db", PARTITION(0));
+    rollback_rig_delete("pods/db-0");
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP, 200);
+
+    rollback_rig_patch("statefulsets/db", "{\"spec\":{\"template\":{\"spec\":{\"containers\":[{"
+                                          "\"name\":\"c\",\"image\":\"bad\"}]}}}}");
+    rollback_rig_mark();
+    rollback_rig_patch("statefulsets/db", PARTITION(0));
+    rollback_rig_settle();
+    rollback_rig_ask(SHOP, 409);
+    assert_true(rollback_rig_says("rolled out after the target"));
+    rollback_rig_ask(SHOP ",\"partial\":true", 200);
+    assert_true(rollback_rig_says("db-0"));
+}
+
+TEST_WITH(a_revision_asks_for_all_of_its_changes, rollback_rig_setup, rollback_rig_teardown)
+{
+    static struct exchange_rollback rollback;
+    struct rollback_scope cluster = {0};
+    struct tree tree = {.arena = &rollback_rig.arena};
+    const struct rollback_consequence line = {
+        .effect = ROLLBACK_KEEPS, .keep = ROLLBACK_KEEP_BY_RULE};
+
+    rollback =
+        (struct exchange_rollback){.request = doc_object(), .scopes = &cluster, .has_until = true};
+    assert_false(exchange_rollback_is_unmet(&rollback, &line));
+    SET_FIELD(&tree, &rollback.request, RollbackRequest.revision, doc_uint(7));
+    assert_true(exchange_rollback_is_unmet(&rollback, &line));
 }

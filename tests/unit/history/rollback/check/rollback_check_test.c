@@ -75,6 +75,19 @@ TEST_WITH(the_table_allows_what_the_cluster_and_operators_maintain, NULL, script
     ENDS("pvc/new; name pvc/new", "keep pvc/new [created since]");
 }
 
+TEST_WITH(zero_replicas_that_a_user_has_set_are_not_autoscaled, NULL, script_teardown)
+{
+    script_given("deploy/d spec.replicas: 2; name deploy/d; "
+                 "hpa/h spec.scaleTargetRef: {kind: Deployment, name: d}");
+    ENDS("then; deploy/d spec.replicas: 5", "");
+    ENDS("then; deploy/d spec.replicas: 0", "keep deploy/d [spec.replicas]");
+    ENDS("deploy/d spec.replicas: 0; then; deploy/d spec.replicas: 5",
+        "keep deploy/d [spec.replicas]");
+    ENDS("then; deploy/d spec.replicas: 0; "
+         "hpa/h status.conditions: [{type: ScaledToZero, status: 'True'}]",
+        "");
+}
+
 TEST_WITH(a_claim_must_have_its_volume, NULL, script_teardown)
 {
     ENDS("pvc/a spec.volumeName: v; then; recreate pvc/a; pvc/a spec.volumeName: w",

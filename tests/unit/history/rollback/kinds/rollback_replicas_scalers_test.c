@@ -6,6 +6,7 @@
 #include "unit/unit.h"
 
 #define TARGET "spec.scaleTargetRef: {kind: Deployment, name: d}"
+#define AT_ZERO "status.conditions: [{type: ScaledToZero, status: 'True'}]"
 
 TEST_WITH(replicas_are_left_to_an_autoscaler_that_outlasts_the_plan, NULL, script_teardown)
 {
@@ -15,13 +16,23 @@ TEST_WITH(replicas_are_left_to_an_autoscaler_that_outlasts_the_plan, NULL, scrip
     PLAN("cm/a; controls cm/a hpa/h; name deploy/d cm/a", "restore deploy/d, delete cm/a");
     script_given("deploy/d spec.replicas: 0; hpa/h " TARGET);
     PLAN("then; deploy/d spec.replicas: 5", "restore deploy/d []");
-    PLAN("hpa/h spec.minReplicas: 0; then; deploy/d spec.replicas: 5", "keep deploy/d");
+    PLAN("hpa/h spec.minReplicas: 0; then; deploy/d spec.replicas: 5", "restore deploy/d []");
+    PLAN(
+        "hpa/h spec.minReplicas: 0, " AT_ZERO "; then; deploy/d spec.replicas: 5", "keep deploy/d");
     PLAN("manages keda/scale deploy/d spec.replicas; crd/widgets; widget/w " TARGET
          "; then; deploy/d spec.replicas: 5",
         "keep deploy/d [left to keda]");
     PLAN("deploy/d spec.replicas: 1; crd/widgets; widget/w " TARGET
          "; then; deploy/d spec.replicas: 5",
         "keep deploy/d [HorizontalPodAutoscaler]");
+}
+
+TEST_WITH(zero_replicas_are_left_only_to_the_autoscaler_that_set_them, NULL, script_teardown)
+{
+    script_given("deploy/d spec.replicas: 2; hpa/h spec.minReplicas: 0, " TARGET
+                 "; then; deploy/d spec.replicas: 0; name deploy/d");
+    PLAN("", "restore deploy/d []");
+    PLAN("hpa/h " AT_ZERO, "keep deploy/d [HorizontalPodAutoscaler]");
 }
 
 TEST_WITH(a_custom_autoscaler_counts_only_while_it_scales_the_workload, NULL, script_teardown)
