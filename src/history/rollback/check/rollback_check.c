@@ -117,6 +117,18 @@ static bool undoes(
     return true;
 }
 
+/* An object that an earlier entry has deleted for a replacement keeps its later changes. */
+static const struct object *find_present(
+    const struct check *check, const struct check_subject *subject, const struct object *otherwise)
+{
+    const struct object *object = subject->before;
+
+    if (object == NULL && subject->after != NULL && check->options->replaces) {
+        object = rollback_history_removed(check->source->history, subject->encoded);
+    }
+    return object != NULL ? object : otherwise;
+}
+
 /* The first field that is not as requested; empty if there is none. The fields that changed from
  * `from` to `to` must be set back, and all others must stay as they are now. */
 static struct bytes find_wrong_field(struct check *check, const struct check_subject *subject,
@@ -126,7 +138,7 @@ static struct bytes find_wrong_field(struct check *check, const struct check_sub
     AUTO(fields_deinit) struct fields done = {0};
     AUTO(fields_deinit) struct fields left = {0};
     AUTO(fields_deinit) struct fields kept = {0};
-    const struct object *now = subject->before != NULL ? subject->before : to;
+    const struct object *now = find_present(check, subject, to);
     const struct doc target = check_open(check, subject->kind, from);
     const struct doc changed = to == from ? target : check_open(check, subject->kind, to);
     const struct doc before = now == to ? changed : check_open(check, subject->kind, now);

@@ -49,6 +49,14 @@ TEST_WITH(a_revert_takes_back_only_its_own_lines, NULL, script_teardown)
     ENDS("cm/a data: {k: \"a\\nb\\nC\", later: null}", "keep cm/a [data.later]");
 }
 
+TEST_WITH(a_resumed_replacement_must_keep_later_changes, NULL, script_teardown)
+{
+    script_given("--replace; cm/a data: {k: old, later: a}; then; cm/a data.k: new; after; "
+                 "cm/a data.later: b; replace cm/a; now");
+    ENDS("cm/a data: {k: old, later: b}", "");
+    ENDS("cm/a data: {k: old, later: a}", "keep cm/a [data.later]");
+}
+
 TEST_WITH(a_later_change_may_have_reverted_some_lines, NULL, script_teardown)
 {
     script_given("cm/a data.k: \"a\\nb\"; then; cm/a data.k: \"x\\na\\nb\\ny\"; after; "
