@@ -100,6 +100,7 @@ static bool undoes(
     uint32_t cursor = 0;
     struct bytes line;
     void *value;
+    bool has_evidence = done->before != done->after; /* Counts do not show a mere reordering. */
 
     check_init_map(check, &lines);
     count_lines(check, &lines, change->before, TARGET);
@@ -113,8 +114,16 @@ static bool undoes(
         if (made != asked && (counts[NOW] == counts[CHANGED] || asked == 0 || made * asked < 0)) {
             return false;
         }
+        has_evidence |= asked != 0;
     }
-    return true;
+    return has_evidence;
+}
+
+/* Whether `change` has already been taken out of a value that has other, later changes. */
+static bool is_undone(struct check *check, const struct doc *value, const struct diff_field *change)
+{
+    return change->before != NULL &&
+           undoes(check, &(struct diff_field){.before = value, .after = value}, change);
 }
 
 /* An object that an earlier entry has deleted for a replacement keeps its later changes. */
@@ -159,9 +168,10 @@ static struct bytes find_wrong_field(struct check *check, const struct check_sub
             /* A field that only the write adds is a default, or comes from admission. */
             const bool is_added = field->before == NULL && rest != NULL && rest->before == NULL &&
                                   !subject->is_excluded;
-            const bool is_right = list == 0
-                                      ? rest == NULL || (made != NULL && undoes(check, made, field))
-                                      : is_added || map_get(&asked.by_path, field->path) != NULL;
+            const bool is_right =
+                list == 0 ? rest == NULL || (made != NULL && undoes(check, made, field)) ||
+                                (made == NULL && is_undone(check, rest->after, field))
+                          : is_added || map_get(&asked.by_path, field->path) != NULL;
 
             if (is_right || check_allows_field(check, subject, &end, list == 0 ? rest : field)) {
                 continue;

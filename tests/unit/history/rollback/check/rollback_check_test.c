@@ -57,6 +57,15 @@ TEST_WITH(a_resumed_replacement_must_keep_later_changes, NULL, script_teardown)
     ENDS("cm/a data: {k: old, later: a}", "keep cm/a [data.later]");
 }
 
+TEST_WITH(a_change_may_already_be_undone_beside_later_lines, NULL, script_teardown)
+{
+    script_given("cm/a data.k: \"a\\nb\\nc\"; then");
+    ENDS("cm/a data.k: \"A\\nb\\nc\"; after; cm/a data.k: \"a\\nb\\nC\"", "");
+    ENDS("cm/a data.k: \"A\\nb\\nc\"; after; cm/a data.k: \"X\\nb\\nC\"", "keep cm/a [data.k]");
+    ENDS("cm/a data.k: \"b\\na\\nc\"; after; cm/a data.k: \"b\\na\\nC\"", "keep cm/a [data.k]");
+    ENDS("cm/a data.new: x; after; cm/a data.new: z", "keep cm/a [data.new]");
+}
+
 TEST_WITH(a_later_change_may_have_reverted_some_lines, NULL, script_teardown)
 {
     script_given("cm/a data.k: \"a\\nb\"; then; cm/a data.k: \"x\\na\\nb\\ny\"; after; "
