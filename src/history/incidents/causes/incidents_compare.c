@@ -416,6 +416,39 @@ static bool has_failing_peer(const struct incident_analysis *analysis)
     return !facts.is_deleted && !facts.is_finished && !facts.is_ready;
 }
 
+/* Whether the workload was unavailable without a pause from `from` to `to`, which are revisions. */
+static bool stayed_down(const struct incident_analysis *analysis, uint64_t from, uint64_t to)
+{
+    for (const struct incident *gap = incidents_of(analysis->search, analysis->incident->workload);
+         gap != NULL; gap = gap->older) {
+        if (gap->report.symptom == SYMPTOM_UNAVAILABLE && gap->first_end.revision == 0 &&
+            gap->start.revision <= from && (gap->end.revision == 0 || gap->end.revision >= to)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the template that worked has come back, and its new pods fail in the same way. */
+static bool has_failing_undo(const struct incident_analysis *analysis)
+{
+    const struct incident *own = analysis->incident;
+
+    if (own->end.revision == 0 || analysis->baseline.has_same_template) {
+        return false;
+    }
+    for (const struct incident *later = incidents_of(analysis->search, own->workload);
+         later != NULL; later = later->older) {
+        if (later->onset.revision > own->end.revision &&
+            later->onset.time_ms <= own->end.time_ms + INCIDENTS_SYNC_MS &&
+            later->report.symptom == own->report.symptom && later->template.size > 0 &&
+            bytes_are_equal(later->template, analysis->baseline.template)) {
+            return stayed_down(analysis, own->end.revision, later->onset.revision);
+        }
+    }
+    return false;
+}
+
 /* Whether the incident ends with a ready pod that has the change. */
 static bool has_working_successor(
     const struct incident_analysis *analysis, const struct incident_cause *cause)
@@ -506,7 +539,7 @@ void incidents_find_compared(struct incident_analysis *analysis)
     }
     compare(&comparison);
     if (cause->revision == 0 || comparison.has_several || !comparison.has_effect ||
-        has_failing_peer(analysis)) {
+        has_failing_peer(analysis) || has_failing_undo(analysis)) {
         return;
     }
     cause->evidence = EVIDENCE_COMPARED;

@@ -349,6 +349,46 @@ TEST_WITH(a_label_is_named_with_the_rest_of_its_change, setup, teardown)
     (void)expect("data", deploy_label());
 }
 
+/* A new template crashes, and is undone. Then a pod of the former template crashes. */
+static uint64_t crash_after_undo(bool recovers)
+{
+    struct app former = db;
+    const uint64_t change = deploy(&db, "args: [serve, -v]");
+
+    put_pod(&former, NULL);
+    report_readiness(&db, false);
+    db.pod++;
+    put_pod(&db, CRASHING);
+    wait_s(60);
+    db.generation++;
+    db.container = former.container;
+    report_readiness(&db, false);
+    put_pod(&db, NULL);
+    former.pod = db.pod + 1;
+    if (recovers) {
+        put_running_pod(&former, true);
+        report_readiness(&db, true);
+        wait_s(30);
+        report_readiness(&db, false);
+    }
+    put_pod(&former, CRASHING);
+    return change;
+}
+
+TEST_WITH(a_cause_is_withdrawn_if_the_former_template_fails_too, setup, teardown)
+{
+    (void)crash_after_undo(false);
+    (void)expect("data", 0);
+    assert_null(strstr(json_of(list_incidents("data", false)), "compared"));
+}
+
+TEST_WITH(a_cause_stays_if_its_undo_has_helped_for_a_while, setup, teardown)
+{
+    const uint64_t change = crash_after_undo(true);
+
+    assert_int_equal(blamed(tree_at(list_incidents("data", false), "1")), change);
+}
+
 static uint64_t put_addressed_service(const char *name, const char *app, const char *address)
 {
     return put(KIND_SERVICE, "data", name,
