@@ -9,6 +9,8 @@
 #ifndef API_AUDIT_AUDIT_DRAIN_H
 #define API_AUDIT_AUDIT_DRAIN_H
 
+#include <stdbool.h>
+
 #include "base/beacon.h"
 
 struct core;

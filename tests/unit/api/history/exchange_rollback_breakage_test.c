@@ -19,9 +19,9 @@ enum { TEXT_SIZE = 512 };
 /* The Service is newer than the target, and an Ingress needs it. */
 static void publish_web(void)
 {
-    rollback_rig_create(
-        "deployments/web", "spec: {selector: {matchLabels: {app: web}}, template: {metadata: "
-                           "{labels: {app: web}}, " ROLLBACK_RIG_POD "}}");
+    rollback_rig_create("deployments/web",
+        "spec: {selector: {matchLabels: {app: web}}, template: {metadata: "
+        "{labels: {app: web}}, " ROLLBACK_RIG_POD "}}");
     rollback_rig_mark();
     rollback_rig_create("services/web", "spec: {selector: {app: web}, ports: [{port: 80}]}");
     rollback_rig_create("ingresses/web", INGRESS("web"));
