@@ -268,13 +268,35 @@ static void note_new_objects(const struct doc *answer)
     }
 }
 
+/* A plan for one namespace can have consequences in another, as the scheduler serves all. */
+static bool spans_namespaces(const struct doc *answer)
+{
+    const struct doc *lists[] = {
+        GET_LIST(answer, Plan.changes), GET_LIST(answer, Plan.consequences)};
+    struct bytes first = {0};
+
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        FOR_EACH (item, lists[i]) {
+            const struct bytes namespace = GET_TEXT(item, PlanObject.namespace);
+
+            first = first.size > 0 ? first : namespace;
+            if (namespace.size > 0 && !bytes_are_equal(first, namespace)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void print_consequences(const struct plan_print *print, const struct doc *answer)
 {
     const struct doc *consequences = GET(answer, Plan.consequences);
+    struct plan_print own = *print;
 
+    own.has_namespaces |= spans_namespaces(answer);
     if (tree_count(consequences) > 0) {
         printf("Consequences:\n");
-        print_table(print, consequences, row_of_consequence);
+        print_table(&own, consequences, row_of_consequence);
     }
     if (GET_INT(answer, Plan.omitted) > 0) {
         printf("... and %lld more.\n", (long long)GET_INT(answer, Plan.omitted));

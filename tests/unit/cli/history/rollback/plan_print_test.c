@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/auto.h"
 #include "base/doc_yaml.h"
@@ -34,6 +35,23 @@ TEST(a_dry_run_has_a_line_for_each_field)
                               "            spec.y: + 3\n"
                               "Consequences:\n"
                               "PENDING   job/a  1 pod would not fit: no room\n");
+    free(text);
+}
+
+TEST(a_consequence_in_another_namespace_has_its_namespace)
+{
+    const struct doc *answer =
+        yaml_doc("{changes: [{action: delete, kind: job, name: a, namespace: shop}], consequences: "
+                 "[{effect: unschedulablePods, kind: job, name: a, namespace: other, pods: 1}]}");
+    FILE *real = stdout;
+    char *text = NULL;
+    size_t size;
+
+    stdout = open_memstream(&text, &size);
+    plan_print(&(struct plan_print){.arena = yaml_doc_arena()}, answer);
+    (void)fclose(stdout);
+    stdout = real;
+    assert_non_null(strstr(text, "job/a -n other"));
     free(text);
 }
 
