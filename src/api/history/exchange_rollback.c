@@ -309,8 +309,10 @@ static void on_predicted(struct exchange *exchange)
     if (!exchange_rollback_check_result(exchange)) {
         return;
     }
-    if ((exchange->is_dry_run || rollback->batch == NULL) &&
-        (rollback->simulation != NULL || rollback->stage == STAGE_PREDICTED)) {
+    if (rollback->scan.history.is_awaited) {
+        exchange_rollback_read_lookups(exchange, on_predicted);
+    } else if ((exchange->is_dry_run || rollback->batch == NULL) &&
+               (rollback->simulation != NULL || rollback->stage == STAGE_PREDICTED)) {
         start_breakage(exchange);
     } else {
         on_checked(exchange);

@@ -221,8 +221,9 @@ void exchange_rollback_fail_memory(struct exchange *exchange);
  * has pending lookups. Returns true if a search was started; the attempt restarts when it ends. */
 bool exchange_rollback_scan(struct exchange *exchange);
 
-/* Read what the breakage check wants from the log, or the release. Then call `on_read`. */
+/* Read what the breakage check wants, the pending lookups, or the release. Then call `on_read`. */
 void exchange_rollback_read_usage(struct exchange *exchange, exchange_step_fn on_read);
+void exchange_rollback_read_lookups(struct exchange *exchange, exchange_step_fn on_read);
 void exchange_rollback_find_release(struct exchange *exchange, exchange_step_fn on_read);
 
 /* -- exchange_rollback_write.c ----------------------------------------------------------------- */

@@ -5,6 +5,7 @@
  */
 #include "api/history/exchange_rollback_impl.h"
 
+#include "api/history/past_access.h"
 #include "base/text_match.h"
 #include "history/rollback/check/rollback_check.h"
 #include "schema/builtin.h"
@@ -19,6 +20,11 @@ static bool reaches_its_end(const struct exchange_rollback *rollback)
            (rollback->stage == STAGE_PREDICTED ||
                (rollback->part.has_step == NULL &&
                    !rollback_has_verb(&rollback->plan, ROLLBACK_REPLACE)));
+}
+
+static bool may_read_since(void *data, struct bytes key, uint64_t revision)
+{
+    return exchange_rollback_may_read(data, key) && past_access_reaches(data, revision);
 }
 
 bool exchange_rollback_check_result(struct exchange *exchange)
@@ -38,7 +44,8 @@ bool exchange_rollback_check_result(struct exchange *exchange)
         end = rollback_simulation_outcome(rollback->simulation)->settled;
     }
     source.now = rollback->now;
-    err = rollback_check(&rollback->plan, &source, rollback->scopes, &rollback->options, end);
+    err = rollback_check(
+        &rollback->plan, &source, rollback->scopes, &rollback->options, end, may_read_since);
     exchange->route = route;
     if (err != ERR_OK) {
         exchange_rollback_fail(exchange, err);

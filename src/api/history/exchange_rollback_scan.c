@@ -145,6 +145,10 @@ static void on_history(struct core_catchup *catchup)
     }
     exchange_activity_begin(&activity, exchange);
     rollback_history_finish(&scan->history);
+    if (scan->on_read != NULL) {
+        scan->on_read(exchange);
+        return;
+    }
     /* In a busy cluster, every newer state raises new lookups. */
     scan->keeps_view = ++scan->history_reads > 1;
     if (!exchange_try_again(exchange)) {
@@ -152,11 +156,13 @@ static void on_history(struct core_catchup *catchup)
     }
 }
 
-static void read_history(struct exchange *exchange)
+/* Without `on_read`, the attempt restarts. */
+void exchange_rollback_read_lookups(struct exchange *exchange, exchange_step_fn on_read)
 {
     struct exchange_rollback_scan *scan = &exchange->past.back.rollback->scan;
 
     scan->exchange = exchange;
+    scan->on_read = on_read;
     scan->catchup = (struct core_catchup){.requester = exchange_requester(exchange),
         .after = exchange->past.back.revision,
         .history = &scan->history,
@@ -184,7 +190,7 @@ bool exchange_rollback_scan(struct exchange *exchange)
         return false;
     }
     if (rollback_history_is_pending(&scan->history)) {
-        read_history(exchange);
+        exchange_rollback_read_lookups(exchange, NULL);
         return true;
     }
     for (uint32_t i = 0; i < rollback->plan.count; i++) {

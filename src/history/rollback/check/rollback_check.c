@@ -449,7 +449,7 @@ static void note_line(struct check *check, uint32_t place)
 
 enum err rollback_check(struct rollback *plan, const struct rollback_source *source,
     const struct rollback_scope *scope, const struct rollback_options *options,
-    const struct view *end)
+    const struct view *end, rollback_may_read_fn may_read)
 {
     AUTO(check_deinit)
     struct check check = {.plan = plan,
@@ -457,6 +457,7 @@ enum err rollback_check(struct rollback *plan, const struct rollback_source *sou
         .scope = scope,
         .options = options,
         .end = end,
+        .may_read = may_read,
         .arena.size_max = MEMORY_MAX,
         .scratch.size_max = MEMORY_MAX,
         .tree.arena = &check.scratch};
@@ -465,8 +466,11 @@ enum err rollback_check(struct rollback *plan, const struct rollback_source *sou
     check_init_map(&check, &check.releases);
     for (; scope != NULL && scope->kind != NULL; scope = scope->also) {
         const struct object_key key = rollback_scope_key(scope);
+        const struct object_key namespace = lookup_cluster_key(
+            KIND_NAMESPACE, scope->kind->builtin == KIND_NAMESPACE ? key.name : key.namespace);
 
         check_add(&check, &key)->scope = scope;
+        check_add(&check, &namespace)->has_scope = true;
     }
     for (uint32_t i = 0; i < plan->count; i++) {
         note_step(&check, &plan->steps[i]);
@@ -477,6 +481,7 @@ enum err rollback_check(struct rollback *plan, const struct rollback_source *sou
     examine_all(&check);
     if (!plan->is_incomplete) {
         check_pods(&check);
+        check_starts(&check);
     }
     return check.tree.err;
 }

@@ -15,11 +15,15 @@
 
 #include "history/rollback/rollback.h"
 
+/* Whether the user may read the object with an encoded key, back to `revision`. */
+typedef bool (*rollback_may_read_fn)(void *data, struct bytes key, uint64_t revision);
+
 /* Give each object that differs in `end` a ROLLBACK_KEEP_UNMET line. A line that the planner has
- * added for it supplies the reason. `source` needs `history` and `open`. ERR_NO_MEMORY,
+ * added for it supplies the reason. `source` needs `history` and `open`. If the call sets
+ * `history->is_awaited`, have the log read, and call it again. ERR_NO_MEMORY,
  * ERR_TOO_BIG; errors of open(). */
 MUST_USE enum err rollback_check(struct rollback *plan, const struct rollback_source *source,
     const struct rollback_scope *scope, const struct rollback_options *options,
-    const struct view *end);
+    const struct view *end, rollback_may_read_fn may_read);
 
 #endif

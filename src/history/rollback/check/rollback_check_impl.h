@@ -20,6 +20,7 @@ struct check_note {
     bool has_step, is_unmet, loses_data, has_warning;
     bool is_restored;  /* It is in scope, so pods must not keep another version of it. */
     bool has_restored; /* Of a namespace. */
+    bool has_scope;    /* Of a namespace: the request names it, or an object in it. */
 };
 
 struct check {
@@ -28,6 +29,7 @@ struct check {
     const struct rollback_options *options;
     const struct view *end;
     const struct rollback_scope *scope;
+    rollback_may_read_fn may_read;
     struct arena arena, scratch; /* For the whole check, and for one object. */
     struct tree tree;            /* In `scratch`. It takes the error of any failure. */
     struct map notes;            /* struct check_note, by encoded key. */
@@ -65,6 +67,9 @@ struct doc check_open(
 void check_report(struct check *check, const struct schema_kind *kind, const struct object_key *key,
     struct bytes why);
 
+/* Add a line of its own, with copies of its key and reason. */
+void check_add_line(struct check *check, struct rollback_consequence line);
+
 /* -- rollback_check_allowed.c ------------------------------------------------------------------ */
 
 /* Whether the object belongs to a controller, or describes the world outside the log. */
@@ -86,5 +91,8 @@ void check_add_kept_fields(
 
 /* rollback_check_pods.c: compare what the containers of the end state have started with. */
 void check_pods(struct check *check);
+
+/* rollback_check_starts.c: compare that with what the containers of the target had started with. */
+void check_starts(struct check *check);
 
 #endif

@@ -83,13 +83,24 @@ static struct bytes keep(struct rollback *plan, struct bytes text)
     return copy.type == DOC_STRING ? doc_bytes(&copy) : bytes_of_string("");
 }
 
+void check_add_line(struct check *check, struct rollback_consequence line)
+{
+    struct rollback *plan = check->plan;
+
+    /* The end state, which holds the key, may not outlive the plan. */
+    line.key.group = keep(plan, line.key.group);
+    line.key.resource = keep(plan, line.key.resource);
+    line.key.namespace = keep(plan, line.key.namespace);
+    line.key.name = keep(plan, line.key.name);
+    line.why = keep(plan, line.why);
+    fail(check, rollback_add_consequence(plan, &line));
+}
+
 void check_report(struct check *check, const struct schema_kind *kind, const struct object_key *key,
     struct bytes why)
 {
     struct rollback *plan = check->plan;
     struct check_note *note = check_add(check, key);
-    struct rollback_consequence line = {
-        .effect = ROLLBACK_KEEPS, .keep = ROLLBACK_KEEP_UNMET, .kind = kind};
 
     if (note->is_unmet || check->tree.err != ERR_OK) {
         return;
@@ -99,11 +110,9 @@ void check_report(struct check *check, const struct schema_kind *kind, const str
         plan->consequences[note->line - 1].keep = ROLLBACK_KEEP_UNMET;
         return;
     }
-    /* The end state, which holds the key, may not outlive the plan. */
-    line.key = (struct object_key){.group = keep(plan, key->group),
-        .resource = keep(plan, key->resource),
-        .namespace = keep(plan, key->namespace),
-        .name = keep(plan, key->name)};
-    line.why = keep(plan, why);
-    fail(check, rollback_add_consequence(plan, &line));
+    check_add_line(check, (struct rollback_consequence){.effect = ROLLBACK_KEEPS,
+                              .keep = ROLLBACK_KEEP_UNMET,
+                              .kind = kind,
+                              .key = *key,
+                              .why = why});
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the containers of the end state have started with: configuration, template and image. */
-#include "history/rollback/check/rollback_check_impl.h"
+#include "history/rollback/check/rollback_check_pods_impl.h"
 
 #include "base/auto.h"
 #include "base/text.h"
@@ -12,7 +12,6 @@
 #include "schema/builtin.h"
 #include "schema/field/condition.h"
 #include "schema/field/field.h"
-#include "schema/pod/pod_references.h"
 #include "state/object_doc.h"
 
 #define WHY(...) text_format(&pods->check->scratch, __VA_ARGS__)
@@ -24,20 +23,6 @@ struct image {
     const struct image *next;
 };
 
-struct pods {
-    struct check *check;
-    struct map former; /* At the target: struct image, by workload and image name. */
-    struct map latest; /* Now: struct image, by namespace and image name. */
-    struct map held;   /* At the target: the name_place() of pods that a rollout had left out. */
-    /* The pod and the container that are being visited. */
-    const struct object *pod, *top;
-    const struct schema_kind *top_kind;
-    struct doc doc;
-    const struct doc *container, *status;
-    int64_t started_s;
-    struct bytes why; /* What it keeps; or empty. */
-};
-
 static void pods_deinit(struct pods *pods)
 {
     map_deinit(&pods->former);
@@ -45,7 +30,7 @@ static void pods_deinit(struct pods *pods)
     map_deinit(&pods->held);
 }
 
-static void visit_containers(struct pods *pods, void (*visit)(struct pods *pods))
+void check_visit_containers(struct pods *pods, void (*visit)(struct pods *pods))
 {
     static const field_id lists[][2] = {
         {FIELD(Pod.spec.containers), FIELD(Pod.status.containerStatuses)},
@@ -82,7 +67,7 @@ static bool is_running(const struct pods *pods)
 }
 
 /* Times have a resolution of one second. */
-static bool had_started(const struct pods *pods, uint64_t revision, uint64_t time_ms)
+bool check_had_started(const struct pods *pods, uint64_t revision, uint64_t time_ms)
 {
     return object_created_revision(pods->pod) <= revision &&
            (object_revision(pods->pod) <= revision || pods->started_s < (int64_t)(time_ms / 1000));
@@ -90,7 +75,7 @@ static bool had_started(const struct pods *pods, uint64_t revision, uint64_t tim
 
 /* -- ConfigMaps and Secrets -------------------------------------------------------------------- */
 
-static bool have_same_value(const struct doc *a, const struct doc *b, struct bytes key)
+bool check_have_same_value(const struct doc *a, const struct doc *b, struct bytes key)
 {
     static const field_id maps[] = {FIELD(ConfigMap.data), FIELD(ConfigMap.binaryData)};
 
@@ -113,7 +98,7 @@ static const struct object *find_loaded(const struct pods *pods, const struct ob
         rollback_writers_find(&history->writers, object_key_encoded(now))->values;
     const struct rollback_value *loaded = NULL;
 
-    for (; value != NULL && had_started(pods, value->until, value->until_ms + 1000);
+    for (; value != NULL && check_had_started(pods, value->until, value->until_ms + 1000);
          value = value->next) {
         loaded = value;
     }
@@ -125,7 +110,6 @@ static const struct object *find_loaded(const struct pods *pods, const struct ob
                : loaded->version;
 }
 
-/* An empty key stands for all keys. */
 static void compare_value(
     struct pods *pods, const struct pod_reference *reference, struct bytes key)
 {
@@ -152,12 +136,12 @@ static void compare_value(
     }
     has = check_open(check, kind, loaded);
     wanted = check_open(check, kind, end);
-    is_stale = has.type != DOC_NULL && !have_same_value(&has, &wanted, key);
+    is_stale = has.type != DOC_NULL && !check_have_same_value(&has, &wanted, key);
     if (is_stale && loaded != now) { /* A value that an operator has renewed is not reverted. */
         current = check_open(check, kind, now);
         target = check_open(check, kind, view_get(check->source->then, &name));
-        is_stale =
-            !have_same_value(&current, &wanted, key) || have_same_value(&target, &wanted, key);
+        is_stale = !check_have_same_value(&current, &wanted, key) ||
+                   check_have_same_value(&target, &wanted, key);
     }
     arena_release(&check->scratch, mark);
     if (is_stale) {
@@ -169,18 +153,26 @@ static void compare_value(
 static void on_reference_found(void *data, const struct pod_reference *reference)
 {
     const struct bytes path = GET_TEXT(reference->mount, VolumeMount.subPath);
+    struct pods *pods = data;
 
     if (reference->use == POD_USE_OTHER) {
         return;
     }
     if (tree_count(reference->items) == 0) {
-        compare_value(data, reference, reference->mount != NULL ? path : reference->key);
+        pods->on_key(pods, reference, reference->mount != NULL ? path : reference->key);
     }
     FOR_EACH (item, reference->items) {
         if (path.size == 0 || bytes_are_equal(path, GET_TEXT(item, KeyToPath.path))) {
-            compare_value(data, reference, GET_TEXT(item, KeyToPath.key));
+            pods->on_key(pods, reference, GET_TEXT(item, KeyToPath.key));
         }
     }
+}
+
+void check_visit_keys(struct pods *pods, check_key_fn on_key)
+{
+    pods->on_key = on_key;
+    pod_references_of_env(pods->container, on_reference_found, pods);
+    pod_references_of_mounts(GET(&pods->doc, Pod.spec), pods->container, on_reference_found, pods);
 }
 
 static void compare_values(struct pods *pods)
@@ -188,17 +180,14 @@ static void compare_values(struct pods *pods)
     const struct rollback_source *source = pods->check->source;
 
     if (pods->started_s > 0 &&
-        !had_started(pods, view_stat(source->then)->revision, source->then_ms)) {
-        pod_references_of_env(pods->container, on_reference_found, pods);
-        pod_references_of_mounts(
-            GET(&pods->doc, Pod.spec), pods->container, on_reference_found, pods);
+        !check_had_started(pods, view_stat(source->then)->revision, source->then_ms)) {
+        check_visit_keys(pods, compare_value);
     }
 }
 
 /* -- Templates --------------------------------------------------------------------------------- */
 
-/* The pod template of a workload or ControllerRevision in `view`; null if it has none. */
-static struct doc template_in(
+struct doc check_template_in(
     const struct pods *pods, const struct view *view, const struct object_key *key)
 {
     const struct schema_kind *kind = object_doc_kind(key);
@@ -216,8 +205,7 @@ static bool have_same_spec(const struct doc *a, const struct doc *b)
     return doc_is_equal(GET(a, PodTemplateSpec.spec), GET(b, PodTemplateSpec.spec));
 }
 
-/* The object that has the template from which the pod was created. */
-static struct object_key find_origin(const struct pods *pods)
+struct object_key check_find_origin(const struct pods *pods)
 {
     const struct object_key top = lookup_key(pods->top);
     struct object_owner owner;
@@ -238,7 +226,7 @@ static struct object_key find_origin(const struct pods *pods)
 static bool has_reverted_template(const struct pods *pods)
 {
     const struct rollback_source *source = pods->check->source;
-    const struct object_key top = lookup_key(pods->top), key = find_origin(pods);
+    const struct object_key top = lookup_key(pods->top), key = check_find_origin(pods);
     const struct object *origin = view_get(source->now, &key);
     const uint64_t revision = view_stat(source->then)->revision;
     struct doc has, wanted, now, then;
@@ -246,13 +234,13 @@ static bool has_reverted_template(const struct pods *pods)
     if (origin == NULL || object_created_revision(pods->pod) <= revision) {
         return false;
     }
-    has = template_in(pods, source->now, &key);
-    wanted = template_in(pods, pods->check->end, &top);
+    has = check_template_in(pods, source->now, &key);
+    wanted = check_template_in(pods, pods->check->end, &top);
     if (have_same_spec(&has, &wanted)) {
         return false;
     }
-    now = template_in(pods, source->now, &top);
-    then = template_in(pods, source->then, &top);
+    now = check_template_in(pods, source->now, &top);
+    then = check_template_in(pods, source->then, &top);
     return have_same_spec(&has, &now) ||
            (object_created_revision(origin) > revision && have_same_spec(&then, &wanted));
 }
@@ -282,9 +270,9 @@ static struct bytes name_place(const struct pods *pods, struct arena *arena)
 /* Whether the pod has the template that its workload has at the target. */
 static bool has_target_template(const struct pods *pods, const struct view *view)
 {
-    const struct object_key top = lookup_key(pods->top), origin = find_origin(pods);
-    const struct doc has = template_in(pods, view, &origin);
-    const struct doc wanted = template_in(pods, pods->check->source->then, &top);
+    const struct object_key top = lookup_key(pods->top), origin = check_find_origin(pods);
+    const struct doc has = check_template_in(pods, view, &origin);
+    const struct doc wanted = check_template_in(pods, pods->check->source->then, &top);
 
     return has.type == DOC_NULL || have_same_spec(&has, &wanted);
 }
@@ -431,8 +419,8 @@ static bool is_restored(const struct pods *pods)
     if (!check_find(pods->check, &top)->is_restored || source->after == NULL) {
         return check_find(pods->check, &top)->is_restored;
     }
-    then = template_in(pods, source->then, &top);
-    after = template_in(pods, source->after, &top);
+    then = check_template_in(pods, source->then, &top);
+    after = check_template_in(pods, source->after, &top);
     return !doc_is_equal(&then, &after);
 }
 
@@ -444,7 +432,7 @@ static void compare_pod(struct pods *pods)
     const bool is_of_restored = is_restored(pods);
 
     if (is_of_restored) {
-        visit_containers(pods, compare_image);
+        check_visit_containers(pods, compare_image);
     }
     /* The warning is of a rollout that is under way, which the prediction does not follow. */
     if (!check->options->restarts || note->is_unmet || note->has_warning || !is_running(pods) ||
@@ -458,7 +446,7 @@ static void compare_pod(struct pods *pods)
         pods->why = bytes_of_string("it keeps a template that was rolled out after the target; "
                                     "revert the change of the template instead");
     }
-    visit_containers(pods, compare_values);
+    check_visit_containers(pods, compare_values);
     if (pods->why.size > 0) {
         check_report(check, builtin_kind(KIND_POD), &key, pods->why);
     }
@@ -526,11 +514,11 @@ void check_pods(struct check *check)
     check_init_map(check, &pods.latest);
     check_init_map(check, &pods.held);
     for (lookup_list_all(&list, source->then, KIND_POD); next_pod(&pods, &list, source->then);) {
-        visit_containers(&pods, add_former);
+        check_visit_containers(&pods, add_former);
         add_held(&pods);
     }
     for (lookup_list_all(&list, source->now, KIND_POD); next_pod(&pods, &list, source->now);) {
-        visit_containers(&pods, add_latest);
+        check_visit_containers(&pods, add_latest);
         compare_unready(&pods);
     }
     for (lookup_list_all(&list, check->end, KIND_POD); next_pod(&pods, &list, check->end);) {

@@ -31,6 +31,8 @@ void rollback_history_deinit(struct rollback_history *history)
     change_list_deinit(&history->by_others);
     object_map_deinit(&history->edits.pending);
     object_map_deinit(&history->edits.answered);
+    object_map_deinit(&history->earlier.pending);
+    object_map_deinit(&history->earlier.answered);
     rollback_writers_deinit(&history->writers);
     object_map_deinit(&history->last);
     object_map_deinit(&history->excluded);
@@ -70,6 +72,15 @@ const struct rollback_record *rollback_history_edits(
 {
     look_up(&history->edits, object);
     return rollback_history_record(history, object);
+}
+
+const struct rollback_record *rollback_history_earlier(
+    struct rollback_history *history, const struct object *then)
+{
+    look_up(&history->earlier, then);
+    return is_answered(&history->earlier, then)
+               ? rollback_writers_find(&history->writers, object_key_encoded(then))
+               : NULL;
 }
 
 struct bytes rollback_history_last_author(
@@ -214,7 +225,7 @@ bool rollback_history_is_pending(const struct rollback_history *history)
     }
     return history->authors.pending.count > 0 || history->deleters.pending.count > 0 ||
            history->interleaved.pending.count > 0 || history->removals.pending.count > 0 ||
-           history->edits.pending.count > 0;
+           history->edits.pending.count > 0 || history->earlier.pending.count > 0;
 }
 
 /* -- Answers ----------------------------------------------------------------------------------- */
@@ -261,6 +272,14 @@ static enum err on_edit(void *data, const struct past_change *change)
     return history->writers.err;
 }
 
+static enum err on_earlier(void *data, const struct past_change *change)
+{
+    struct rollback_history *history = data;
+
+    rollback_writers_add_earlier(&history->writers, change);
+    return history->writers.err;
+}
+
 void rollback_history_add(struct rollback_history *history, const struct past_change *change)
 {
     if (change->revision > history->target) {
@@ -273,6 +292,9 @@ void rollback_history_add(struct rollback_history *history, const struct past_ch
         if (object_map_get(&history->edits.pending, change->key) != NULL) {
             (void)on_edit(history, change);
         }
+    } else if (change->revision > history->earliest &&
+               object_map_get(&history->earlier.pending, change->key) != NULL) {
+        (void)on_earlier(history, change);
     }
     for (struct rollback_author *author = history->writers.authors; author != NULL;
          author = author->next) {
@@ -404,6 +426,22 @@ static enum err replay(
     return past_changes(log, &walk);
 }
 
+static enum err read_earlier(
+    struct rollback_history *history, const struct past_log *log, struct past_walk walk)
+{
+    struct past_point oldest;
+
+    if (history->earlier.pending.count == 0) {
+        return ERR_OK;
+    }
+    TRY(past_oldest(log, &oldest));
+    history->earliest = oldest.revision > history->earliest ? oldest.revision : history->earliest;
+    walk.after = history->earliest > oldest.revision ? history->earliest : 0;
+    walk.to = history->target;
+    walk.on_change = on_earlier;
+    return history->earliest < walk.to ? replay(log, &history->earlier.pending, walk) : ERR_OK;
+}
+
 static enum err read_pending(
     struct rollback_history *history, const struct past_log *log, uint64_t after, uint64_t to)
 {
@@ -425,6 +463,7 @@ static enum err read_pending(
     if (history->authors.pending.count > 0) {
         TRY(read_authors(history, log, after, to));
     }
+    TRY(read_earlier(history, log, walk));
     TRY(replay(log, &history->deleters.pending, walk));
     walk.on_change = on_edit;
     TRY(replay(log, &history->edits.pending, walk));
@@ -485,4 +524,6 @@ void rollback_history_finish(struct rollback_history *history)
     finish(&history->interleaved);
     finish(&history->removals);
     finish(&history->edits);
+    finish(&history->earlier);
+    history->is_awaited = false;
 }

@@ -40,6 +40,11 @@ struct rollback_history {
     struct object_map predicted; /* The same for an entry that was only simulated. */
     struct object_map collected; /* All that such an entry deletes, also indirectly. */
     uint64_t target;             /* The revision of the target state, during a read. */
+    /* Values from before the target are read back to the revision `earliest`. The read raises that
+     * to what the log retains. */
+    struct rollback_lookups earlier;
+    uint64_t earliest;
+    bool is_awaited; /* rollback_check() must run again after a read. */
 };
 
 void rollback_history_deinit(struct rollback_history *history);
@@ -52,6 +57,11 @@ struct rollback_record *rollback_history_record(
 /* The same with its edits. */
 const struct rollback_record *rollback_history_edits(
     struct rollback_history *history, const struct object *object);
+
+/* The record of a ConfigMap or Secret of the target state, with `earlier`; NULL until it is read.
+ */
+const struct rollback_record *rollback_history_earlier(
+    struct rollback_history *history, const struct object *then);
 
 /* The name of the user or account that wrote it last; empty if none has, or `history` is NULL. */
 struct bytes rollback_history_last_author(

@@ -25,6 +25,9 @@ void rollback_writers_deinit(struct rollback_writers *writers)
         for (struct rollback_value *old = record->values; old != NULL; old = old->next) {
             object_unref(old->version);
         }
+        for (struct rollback_value *old = record->earlier; old != NULL; old = old->next) {
+            object_unref(old->version);
+        }
     }
     for (struct rollback_author *author = writers->authors; author != NULL; author = author->next) {
         account_profile_deinit(&author->profile);
@@ -193,6 +196,37 @@ void rollback_writers_add_value(struct rollback_writers *writers, const struct p
     }
     value->until = change->revision;
     value->until_ms = change->header->time_ms;
+}
+
+void rollback_writers_add_earlier(
+    struct rollback_writers *writers, const struct past_change *change)
+{
+    struct rollback_record *record = rollback_writers_find(writers, change->key);
+    struct rollback_value *value = record->earlier;
+
+    if ((value != NULL && change->revision <= value->until) || writers->err != ERR_OK ||
+        (change->before != NULL && has_same_data(change->before, change->after))) {
+        return;
+    }
+    value = allocate(writers, sizeof *value);
+    if (value == NULL) {
+        return;
+    }
+    *value = (struct rollback_value){
+        .version = change->before != NULL ? object_ref(change->before) : NULL,
+        .until = change->revision,
+        .until_ms = change->header->time_ms,
+        .author = rollback_writers_author(writers, change->header),
+        .next = record->earlier};
+    record->earlier = value;
+    for (int count = 1; value->next != NULL && count < ROLLBACK_WRITERS_VALUES_MAX; count++) {
+        value = value->next;
+    }
+    if (value->next != NULL) {
+        record->dropped = value->next->until;
+        object_unref(value->next->version);
+        value->next = NULL;
+    }
 }
 
 const struct rollback_writes *rollback_writers_last(const struct rollback_record *record)

@@ -47,6 +47,7 @@ struct rollback_value {
     struct object *version;
     uint64_t since;           /* The revision that wrote this data; 0 if it is the target's. */
     uint64_t until, until_ms; /* The change that replaced it. */
+    struct rollback_author *author; /* Of that change, only in `earlier`; NULL: the cluster. */
     struct rollback_value *next;
 };
 
@@ -58,6 +59,10 @@ struct rollback_record {
     struct rollback_author *deleter;         /* Who began its deletion; NULL: the cluster. */
     struct rollback_value *values; /* Newest first. Past their limit, the newest lasts longer. */
     uint32_t values_count;
+    /* The same up to the target, where `version` is NULL if the object did not exist. Past the
+     * limit, the oldest are dropped, up to the revision `dropped`. */
+    struct rollback_value *earlier;
+    uint64_t dropped;
     bool is_named; /* By the request. */
 };
 
@@ -85,6 +90,8 @@ void rollback_writers_add_write(struct rollback_writers *writers, struct bytes k
 void rollback_writers_add_edit(
     struct rollback_writers *writers, const struct past_change *change, bool is_rollback);
 void rollback_writers_add_value(struct rollback_writers *writers, const struct past_change *change);
+void rollback_writers_add_earlier(
+    struct rollback_writers *writers, const struct past_change *change);
 
 /* The writes of the author who wrote the object last; NULL if there are none. */
 const struct rollback_writes *rollback_writers_last(const struct rollback_record *record);

@@ -15,15 +15,32 @@ static enum err open_stored(void *data, const struct schema_kind *kind, const st
     return object_doc_of(object, kind, 0, arena, out_doc);
 }
 
+static bool is_forbidden;
+static uint64_t oldest_retained;
+
+static bool on_may_read(void *data, struct bytes key, uint64_t revision)
+{
+    (void)data;
+    (void)key;
+    (void)revision;
+    return !is_forbidden;
+}
+
 static enum err check_script(const char *commands)
 {
+    enum err err;
+
     script_run(commands);
-    assert_int_equal(script_plan(), ERR_OK); /* It has the log read. */
-    script.plan = (struct rollback){.tree = script.plan.tree};
-    script.source.open = open_stored;
-    script.source.then_ms = 1767225600000; /* 2026-01-01 */
-    return rollback_check(
-        &script.plan, &script.source, script.scopes, &script.options, script.latest);
+    script.history.earliest = oldest_retained;
+    do {
+        assert_int_equal(script_plan(), ERR_OK); /* It has the log read. */
+        script.plan = (struct rollback){.tree = script.plan.tree};
+        script.source.open = open_stored;
+        script.source.then_ms = 1767225600000; /* 2026-01-01 */
+        err = rollback_check(&script.plan, &script.source, script.scopes, &script.options,
+            script.latest, on_may_read);
+    } while (err == ERR_OK && script.history.is_awaited);
+    return err;
 }
 
 TEST_WITH(an_object_in_scope_must_be_as_at_the_target, NULL, script_teardown)
@@ -145,4 +162,78 @@ TEST_WITH(a_moved_tag_is_pinned_by_a_command, NULL, script_teardown)
     ENDS(POD("q", "docker-pullable://mirror.test/app@sha256:aa"), "");
     ENDS(POD("q", "sha256:cc"), "");
     ENDS(POD("q", "r.test/app@sha256:bb") "now; delete pod/q; " POD("r", ""), "keep ds/d [moved]");
+}
+
+#define USER(name, reads, year)                                                                    \
+    "pod/" name " spec.containers: [{name: c, " reads                                              \
+    "}], " RUNS("", year) "; controls ds/d pod/" name "; "
+#define TIMES_4(text) text text text text
+#define ALL_KEYS "envFrom: [{configMapRef: {name: a}}]"
+#define ONE_KEY "env: [{name: K, valueFrom: {configMapKeyRef: {name: a, key: k}}}]"
+#define STARTED(reads) "--restart; cm/a data: {k: old, other: x}; ds/d; " USER("p", reads, 2025)
+#define REPLACED "as cluster; delete pod/p; " USER("q", ALL_KEYS, 2027)
+
+TEST_WITH(a_new_container_must_start_as_those_of_the_target_had, NULL, script_teardown)
+{
+    script_given(STARTED(ALL_KEYS));
+    ENDS("cm/a data.k: new; then; " REPLACED, "keep ds/d [the key k of configmap/a]");
+    ENDS(
+        "cm/a data.k: new; then; now; " REPLACED, "keep ds/d [daemonset/d configmap/a -n default]");
+    ENDS("cm/a data.k: new; then; name ns/default; " REPLACED, "keep ds/d [rollback ns/default]");
+    ENDS("cm/a data.k: new; then; name cm/a; " REPLACED, "keep ds/d [the key k]");
+    ENDS("cm/a data.k: new; then; pod/p " RUNS("", 2027), "keep ds/d [the key k]");
+    ENDS("cm/a data.added: x; then; " REPLACED, "keep ds/d [the key added]");
+    ENDS("delete cm/a; then; " REPLACED, "keep ds/d [of configmap/a]");
+    ENDS("cm/a data.k: null; then; " REPLACED, "keep ds/d [the key k]");
+    ENDS("delete cm/a; cm/a data: {k: new, other: x}; then; " REPLACED, "keep ds/d [the key k]");
+    ENDS("cm/a data.k: new; then; " REPLACED "cm/b; after; delete cm/b", "");
+    ENDS("cm/a data.k: new; then; " REPLACED
+         "cm/a data.k: newer; after; delete pod/q; cm/a data.k: new; now; " USER(
+             "r", ALL_KEYS, 2027),
+        "warning ds/d [the key k]");
+}
+
+TEST_WITH(an_edit_before_the_target_may_make_no_difference, NULL, script_teardown)
+{
+    script_given(STARTED(ONE_KEY));
+    ENDS("cm/a data.k: new; then; pod/p status.message: m", "");
+    ENDS("cm/a data.other: z; then; " REPLACED, "");
+    ENDS("cm/a data.k: new; cm/a data.k: old; then; " REPLACED, "");
+    ENDS("cm/a data.k: new; " USER("r", ONE_KEY, 2027) "then; " REPLACED, "");
+    ENDS("cm/a data.k: new; cm/b; then; name cm/b; " REPLACED, "");
+}
+
+TEST_WITH(an_object_may_be_older_than_its_entry_in_the_log, NULL, script_teardown)
+{
+    script_given("--restart; ds/d; " USER("p", ALL_KEYS, 2025));
+    ENDS("cm/a data.k: v, metadata.creationTimestamp: '2024-01-01T00:00:00Z'; then; " REPLACED, "");
+    ENDS("cm/a data.k: v, metadata.creationTimestamp: '2026-01-01T00:00:00Z'; then; " REPLACED,
+        "keep ds/d [the key k]");
+}
+
+TEST_WITH(an_edit_before_the_target_may_be_allowed, NULL, script_teardown)
+{
+    script_given(STARTED(ALL_KEYS));
+    ENDS("as cluster; cm/a data.k: new; then; " REPLACED, "");
+    ENDS("as operator; cm/a data.k: new; then; " REPLACED, "");
+    ENDS("as operator; cm/a data.k: new; as user; cm/a data.other: z; then; " REPLACED,
+        "keep ds/d [the key other]");
+    ENDS("as account; cm/a data.k: new; then; " REPLACED, "keep ds/d [the key k]");
+    ENDS("cm/a data.k: new; then; exclude cm/a; " REPLACED, "");
+    ENDS("cm/a data.k: new; then; exclude ds/d; " REPLACED, "");
+}
+
+TEST_WITH(unknown_history_before_the_target_is_not_guessed, NULL, script_teardown)
+{
+    script_given(STARTED(ALL_KEYS) "cm/a data.k: new; ");
+    is_forbidden = true;
+    ENDS("then; " REPLACED, "warning ds/d [you may not read]");
+    is_forbidden = false;
+    oldest_retained = UINT64_MAX;
+    ENDS("then; " REPLACED, "warning ds/d [has expired]");
+    oldest_retained = 0;
+    ENDS("redact cm/a; cm/a data.k: newer; then; " REPLACED, "warning ds/d [cannot be read]");
+    ENDS(TIMES_4(TIMES_4(
+             "cm/a data.k: a; cm/a data.k: b; cm/a data.k: c; cm/a data.k: d; ")) "then; " REPLACED,
+        "warning ds/d [too often]");
 }

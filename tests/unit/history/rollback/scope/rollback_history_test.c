@@ -227,6 +227,29 @@ TEST_WITH(consecutive_changes_of_an_author_are_one_edit, setup, teardown)
     assert_false(text_is(rollback_history_last_author(&lookups, first_map), "restorer"));
 }
 
+TEST_WITH(earlier_values_reach_back_as_far_as_the_log, setup, teardown)
+{
+    const struct rollback_value *value;
+    uint64_t expired, index, retained, target;
+
+    expired = history_rig_put(&rig, "a", "{'data': {'k': 'a'}}");
+    history_rig_snapshot(&rig);
+    index = rig.index_next;
+    retained = history_rig_put(&rig, "a", "{'data': {'k': 'b'}}");
+    target = history_rig_put(&rig, "a", "{'data': {'k': 'b'}, 'n': 1}");
+    (void)history_rig_put(&rig, "a", "{'data': {'k': 'c'}}");
+    history_rig_trim(&rig, index - 1);
+    lookups.earliest = 1;
+    assert_null(rollback_history_earlier(&lookups, first_map));
+    assert_int_equal(rollback_history_read(&lookups, &rig.log, target, target + 1), ERR_OK);
+    rollback_history_finish(&lookups);
+    assert_int_equal(lookups.earliest, expired);
+    value = rollback_history_earlier(&lookups, first_map)->earlier;
+    assert_int_equal(value->until, retained);
+    assert_int_equal(object_revision(value->version), expired);
+    assert_null(value->next);
+}
+
 TEST_WITH(only_a_deletion_by_the_same_rollback_counts_as_a_removal, setup, teardown)
 {
     rig.origin = &(struct origin){.back = 1};
