@@ -46,6 +46,7 @@ CONDITION(is_watching, arguments->watch)
 CONDITION(has_source, arguments->source != NULL)
 CONDITION(has_public_url, arguments->public_url != NULL)
 CONDITION(lacks_cluster, !arguments->cluster)
+CONDITION(has_undo, arguments->undo != NULL)
 CONDITION(lacks_undo, arguments->undo == NULL)
 CONDITION(lacks_cni, !is_set_to(arguments->pod_network, "cni"))
 CONDITION(lacks_soft_eviction, !arguments->given[FLAG_eviction_soft])
@@ -141,6 +142,7 @@ static const struct rule rules[] = {
         .flags = {F(cert), F(key), F(ca)}},
     {SUBCOMMAND_incidents, lacks_undo, "without --undo",
         .flags = {F(yes), F(partial), F(no_restart), F(allow_breakage)}},
+    {SUBCOMMAND_incidents, has_undo, "with --undo", .flags = {F(logs_from)}},
     {SUBCOMMAND_incidents, is_dry_run, "with --dry-run", .flags = {F(timeout)}},
     {ANY_SUBCOMMAND, skips_wait, "with --no-wait", .flags = {F(timeout)}},
     {SUBCOMMAND_rollback, is_cluster_scoped, "on cluster-scoped objects", .flags = {F(namespace)}},

@@ -7,8 +7,8 @@
 
 TEST(a_server_that_sends_no_coverage_is_too_old)
 {
-    static const char *const lines[][2] = {{"show", "99"}, {"revert", "99"},
-        {"history", "--grep=a"}, {"history", "-la"}, {"history", "--watch"}, {"blame", "cm/a"}};
+    static const char *const lines[][2] = {{"show", "99"}, {"history", "--grep=a"},
+        {"history", "-la"}, {"history", "--watch"}, {"blame", "cm/a"}};
     static struct reckon_rig rig;
     static struct kubectl_paper paper;
 

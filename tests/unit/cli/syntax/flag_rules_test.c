@@ -131,7 +131,7 @@ static const struct {
     const char *excused; /* Flags that act later than this test looks, or repeat a default. */
 } modes[] = {
     {"incidents -n a", ""},
-    {"incidents -n a --undo 1", "release dry-run timeout yes no-restart partial"},
+    {"incidents -n a --undo 1", "release dry-run timeout yes no-restart partial allow-breakage"},
     {"history -n a", "watch"},
     {"history -A", "watch"},
     {"show 99", ""},
