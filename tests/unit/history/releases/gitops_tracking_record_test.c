@@ -65,7 +65,8 @@ static void create_member(const char *name, const char *metadata)
         TEXT("{apiVersion: v1, kind: ConfigMap, metadata: {name: %s, %s}}", name, metadata));
 }
 
-/* Write the source "app", and preview the rollback of its creation. Returns the consequences. */
+/* Write the source "app", and preview the rollback of its creation. Returns the consequences.
+ * The members existed at the target, so each one that the tool deletes makes the result partial. */
 static const char *preview(const struct source *source, const char *metadata, const char *content)
 {
     apply(
@@ -86,7 +87,7 @@ RIG_TEST(a_kustomization_deletes_what_its_inventory_and_the_labels_agree_on)
         "spec: {prune: true, suspend: true}" INVENTORY,
         "spec: {prune: true, deletionPolicy: Orphan}" INVENTORY};
     const char *none = "unknown kustomization/app";
-    const char *one = "delete configmap/a, unknown kustomization/app";
+    const char *one = "delete configmap/a, unknown kustomization/app, keep configmap/a";
 
     define(&kustomization);
     create_member("a", LABELS("kustomize"));
@@ -118,9 +119,9 @@ RIG_TEST(a_helm_release_is_uninstalled)
     create_member("moved", "annotations: {helm.sh/resource-policy: keep}"); /* Not by Helm. */
     rollback_rig_mark();
     assert_string_equal(preview(&helm_release, FINALIZER, "spec: {}"),
-        "delete configmap/a, unknown helmrelease/app");
+        "delete configmap/a, unknown helmrelease/app, keep configmap/a");
     assert_string_equal(preview(&helm_release, FINALIZER, LISTED),
-        "delete configmap/moved, unknown helmrelease/app");
+        "delete configmap/moved, unknown helmrelease/app, keep configmap/moved");
     assert_string_equal(preview(&helm_release, FINALIZER, "spec: {kubeConfig: {}}, " LISTED),
         "unknown helmrelease/app");
     assert_string_equal(
@@ -142,9 +143,9 @@ RIG_TEST(a_rollback_that_uninstalls_a_claim_needs_a_confirmation)
     assert_non_null(strstr(
         preview(&helm_release, FINALIZER, TEXT("status: {inventory: {entries: [%s]}}", entries)),
         "deleteData persistentvolumeclaim/d-db-0"));
-    rollback_rig_ask(ROLLBACK_RIG_SHOP, 409);
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"partial\":true", 409);
     assert_true(rollback_rig_says("--delete-data"));
-    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"deleteData\":true", 200);
+    rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"partial\":true,\"deleteData\":true", 200);
 }
 
 /* -- Argo CD ----------------------------------------------------------------------------------- */
@@ -170,7 +171,8 @@ RIG_TEST(an_application_is_deleted_with_its_hooks)
         "[" RESOURCE("a") ", " RESOURCE("b") ", " RESOURCE("c") "]}}");
     rollback_rig_ask(ROLLBACK_RIG_SHOP ",\"dryRun\":true", 200);
     assert_string_equal(rollback_rig_listed("consequences"),
-        "delete configmap/a, delete configmap/b, unknown application/app");
+        "delete configmap/a, delete configmap/b, unknown application/app, keep configmap/a, "
+        "keep configmap/b");
 }
 
 static bool is_pruned(const char *annotation)
