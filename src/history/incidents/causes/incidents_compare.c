@@ -394,6 +394,43 @@ static void compare_service_links(struct comparison *comparison)
     }
 }
 
+static bool is_scale_up(const struct object *before, const struct object *after)
+{
+    return before != NULL && after != NULL &&
+           object_peek_int(after, "spec", "replicas") > object_peek_int(before, "spec", "replicas");
+}
+
+static enum err on_scale_change(void *data, const struct past_change *change)
+{
+    struct comparison *comparison = data;
+    const struct incident_cause newest = comparison->newest;
+
+    if (change->revision != newest.revision && is_scale_up(change->before, change->after)) {
+        add_difference(comparison, change, bytes_of(NULL, 0));
+        comparison->newest = newest;
+    }
+    return should_stop(comparison) ? ERR_CANCELED : ERR_OK;
+}
+
+/* A further replica can fail because of the others, which may hold a lock or all connections. */
+static void compare_replicas(struct comparison *comparison)
+{
+    struct incident_analysis *analysis = comparison->analysis;
+    const uint64_t from = analysis->baseline.created, to = object_created_revision(analysis->pod);
+    AUTO(object_release)
+    struct object *before = incidents_get(analysis->search, analysis->holder, from);
+    AUTO(object_release)
+    struct object *after = incidents_get(analysis->search, analysis->holder, to);
+
+    if (from < to && is_scale_up(before, after)) {
+        incidents_walk(analysis->search, (struct past_walk){.scope.key = analysis->holder,
+                                             .after = from,
+                                             .to = to,
+                                             .on_change = on_scale_change,
+                                             .data = comparison});
+    }
+}
+
 /* -- Later pods -------------------------------------------------------------------------------- */
 
 /* Whether the pod without the change stops being ready soon after the other one. */
@@ -506,6 +543,7 @@ static void compare(struct comparison *comparison)
     }
     if (comparison->newest.revision != 0 && incidents_is_running(analysis)) {
         compare_service_links(comparison);
+        compare_replicas(comparison);
     }
     FOR_EACH (namespace, comparison->newest.revision != 0 ? &analysis->namespaces : NULL) {
         incidents_walk(analysis->search,

@@ -90,6 +90,17 @@ static uint64_t recovery_ms(const struct incident *own, uint64_t duration_ms)
     return RECOVERY_MS + (duration_ms < BACK_OFF_MS ? duration_ms : BACK_OFF_MS);
 }
 
+/* Whether the incident ended because its workload was scaled to zero, which is no recovery. */
+static bool was_stopped(struct incident_search *search, const struct incident *incident)
+{
+    AUTO(object_release)
+    struct object *workload = incidents_get(search, incident->workload, incident->end.revision);
+
+    return !incident->is_dropped && workload != NULL &&
+           object_peek_has(workload, "spec", "replicas") &&
+           object_peek_int(workload, "spec", "replicas") == 0;
+}
+
 /* Whether `own` continued too long after `other` ended to be explained by it. Jobs are exempt,
  * because a failed Job never recovers. */
 static bool outlasts(
@@ -97,7 +108,8 @@ static bool outlasts(
 {
     return other->end.revision != 0 && own->report.symptom != SYMPTOM_JOB_FAILED &&
            incidents_last(search, own).time_ms >
-               other->end.time_ms + recovery_ms(own, other->end.time_ms - other->start.time_ms);
+               other->end.time_ms + recovery_ms(own, other->end.time_ms - other->start.time_ms) &&
+           !was_stopped(search, other);
 }
 
 /* -- Callees ----------------------------------------------------------------------------------- */

@@ -419,6 +419,62 @@ TEST_WITH(an_older_or_headless_service_or_that_of_others_is_no_difference, setup
     (void)expect("data", change);
 }
 
+static uint64_t scale_db(int replicas)
+{
+    return put(KIND_DEPLOYMENT, "data", "db",
+        FORMAT("{metadata: {generation: %d}, spec: {replicas: %d, template: {metadata: {labels: "
+               "{app: db}}, spec: " TEMPLATE "}}}}",
+            db.generation, replicas, db.container, ""));
+}
+
+static void add_crashing_pod(void)
+{
+    db.pod++;
+    put_pod(&db, CRASHING);
+}
+
+TEST_WITH(a_scale_up_is_a_second_difference, setup, teardown)
+{
+    const uint64_t edit = put_settings(&db, "MODE: slow");
+    const uint64_t scale = scale_db(2);
+
+    add_crashing_pod();
+    (void)expect_marked(expect_row(expect("data", 0), 0, scale), edit);
+}
+
+TEST_WITH(a_scale_up_that_was_undone_is_no_difference, setup, teardown)
+{
+    const uint64_t edit = put_settings(&db, "MODE: fsat");
+
+    (void)scale_db(2);
+    (void)scale_db(1);
+    add_crashing_pod();
+    (void)expect("data", edit);
+}
+
+TEST_WITH(a_scale_up_is_named_with_the_rest_of_its_change, setup, teardown)
+{
+    uint64_t change;
+
+    db.generation++;
+    db.container = "args: [typo]";
+    change = scale_db(2);
+    add_crashing_pod();
+    (void)expect("data", change);
+}
+
+TEST_WITH(stopping_a_failing_workload_is_not_the_cause, setup, teardown)
+{
+    const uint64_t edit = put_settings(&db, "MODE: fsat");
+
+    replace_pod(&db, false);
+    set_ready(&web, false);
+    wait_s(60);
+    (void)scale_db(0);
+    put_pod(&db, NULL);
+    (void)expect("", edit);
+}
+
 TEST_WITH(an_edit_that_was_taken_back_is_no_second_difference, setup, teardown)
 {
     uint64_t change;
