@@ -387,7 +387,8 @@ static enum err read_remaining(struct console *console, struct replica_status *s
     return ERR_OK;
 }
 
-/* A lost member can hold the cluster at a level without guards, and must be removable. */
+/* In an upgrade of all servers together, a lost member can hold the cluster at a level without
+ * guards, and must be removable. */
 static enum err write_guarded(struct console *console, const struct operation *operations,
     uint32_t count, const struct remaining *remaining, struct error *error)
 {
@@ -398,7 +399,7 @@ static enum err write_guarded(struct console *console, const struct operation *o
 
     TRY(console_entries_level(console, &level, error));
     err = join_record_encode_body(console->env, operations, count, &body);
-    if (err == ERR_OK && level >= LEVEL_EXTENSIONS) {
+    if (err == ERR_OK && level >= LEVEL_OLDEST) {
         err = guard_encode(remaining->guards, remaining->count, &body);
     }
     if (err == ERR_OK) {

@@ -27,6 +27,15 @@ def make_ready(user, pod):
         "phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]})
 
 
+def start_container(user, pod):
+    """Stands in for a node too."""
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    user.cluster.patch(pod, subresource="/status", status={"containerStatuses": [{
+        "name": "app", "image": "app", "imageID": "", "ready": True, "restartCount": 0,
+        "state": {"running": {"startedAt": now}}}]})
+    make_ready(user, pod)
+
+
 def bad_rollout(user, kind, spec, change=None):
     """Return the workload, its pod with the bad image, and the revision before the rollout."""
     key = user.create(kind, "db", spec={
@@ -234,6 +243,45 @@ def canary(user):
     user.roll_back(good, "--partial")
     user.cluster.patch(key, spec=partition(int(user.printed(r"partition to (\d+)"))))
     await_image(user, "good")
+
+
+@follows("revert the change of the template instead")
+def canary_that_was_widened(user):
+    def partition(number):
+        return {"updateStrategy": {"rollingUpdate": {"partition": number}}}
+
+    key = user.create("StatefulSet", "db", spec={
+        "selector": {"matchLabels": {"app": "db"}}, "template": template("good"), **partition(1)})
+    start_container(user, await_image(user, "good"))
+    user.cluster.patch(key, spec={"template": template("bad")})
+    user.wait(key, lambda one: one["status"].get("observedGeneration") == 2)
+    held = user.mark()
+    user.cluster.patch(key, spec=partition(0))
+    start_container(user, await_image(user, "bad"))
+    user.roll_back(held, fails=True)
+    user.printed("(revert the change of the template) instead")
+    user.reckon("history", key, "--grep bad")
+    user.reckon("revert", user.printed(r"(?m)^(\d+) .*bad"), key, "--yes")
+    await_image(user, "good")
+
+
+@follows("to undo it too, run: reckon rollback")
+def edit_that_a_later_restart_loaded(user):
+    reader = template("good")
+    reader["spec"]["containers"][0]["envFrom"] = [{"configMapRef": {"name": "settings"}}]
+    user.create("Deployment", "db", spec={
+        "selector": {"matchLabels": {"app": "db"}}, "template": reader})
+    first = await_image(user, "good")
+    start_container(user, first)
+    worked = user.mark()
+    user.break_settings()
+    still_worked = user.mark()
+    user.delete(first)
+    start_container(user, await_image(user, "good"))
+    user.roll_back(still_worked, fails=True)
+    expect(int(user.printed(r"run: reckon rollback .* --to (\d+)")) >= worked, "it worked then")
+    user.reckon(user.printed(r"run: reckon (rollback .* --to \d+)"), "--yes")
+    user.expect_restored()
 
 
 @follows("until you resume its Deployment with kubectl rollout resume")

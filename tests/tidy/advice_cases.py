@@ -20,7 +20,7 @@ ADVICE = re.compile(r"""
       |start|stop|suspend|try|undo|undelete|upgrade|use|wait)\ """, re.VERBOSE)
 USAGE_ERROR = re.compile(r"cannot be combined|requires --|is required|\bexpected\b")
 NOT_ADVICE = ["that you may not get", "--apply-to needs a mirror",
-              "an object that you may not get",
+              "an object that you may not get", "you may not read its history",
               # Parts of the commands that a dry run prints.
               "%.*s --until %lld"]
 # Advice that no case follows, and why.
