@@ -64,4 +64,5 @@ TEST_WITH(a_tenant_learns_nothing_of_hidden_objects, rollback_rig_setup, rollbac
     rollback_rig_ask(SHOP ",\"exclude\":[\"secrets\",\"cm/busy\"]", 200);
     assert_true(rollback_rig_says("\"excluded\":1"));
     assert_true(rollback_rig_says("\"action\":\"undo\",\"objects\":1"));
+    assert_false(rollback_rig_says("hidden"));
 }
