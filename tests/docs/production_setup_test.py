@@ -23,8 +23,8 @@ PAGE = DOCS / "operations/production-setup.md"
 CREATE, INSTALL_INGRESS, PUBLISH, CHECK = blocks.commands(PAGE)
 FETCH, DOCTOR, LIST_ALERTS = CHECK.splitlines()
 HOST = "www.example.org"
-LINKS = ["before-you-install", "install-the-package", "set-it-up", "haproxy", "ingress",
-         "set-up-prometheus", "set-up-a-namespace", "back-up-a-claim", "maintain-a-node"]
+LINKS = ["before-you-install", "install-the-package", "set-it-up", "client-addresses", "haproxy",
+         "ingress", "set-up-prometheus", "set-up-a-namespace", "back-up-a-claim", "maintain-a-node"]
 
 
 def commands(page, heading, language="sh"):
