@@ -21,16 +21,16 @@ static uint64_t hash_of(struct bytes text)
     return siphash(seed, text);
 }
 
-static uint32_t bucket_of(uint64_t resource, enum scope scope, struct bytes value)
+static uint64_t hash_scope(uint64_t resource, enum scope scope, struct bytes value)
 {
-    return (uint32_t)((resource + scope + (value.size == 0 ? 0 : hash_of(value))) % BUCKETS);
+    return resource + scope + (value.size == 0 ? 0 : hash_of(value));
 }
 
 /* The hash includes the namespace, because kubelets watch the same name, kube-root-ca.crt, in many
  * namespaces. */
-static uint32_t bucket_of_name(uint64_t resource, struct bytes namespace, struct bytes name)
+static uint64_t hash_name(uint64_t resource, struct bytes namespace, struct bytes name)
 {
-    return bucket_of(resource + (namespace.size == 0 ? 0 : hash_of(namespace)), SCOPE_NAME, name);
+    return hash_scope(resource + (namespace.size == 0 ? 0 : hash_of(namespace)), SCOPE_NAME, name);
 }
 
 void watch_dispatch_init(
@@ -53,11 +53,11 @@ void watch_dispatch_add(struct watch_dispatch *dispatch, struct watch_subscripti
     uint64_t resource = hash_of(key->resource);
 
     if (key->name.size > 0) {
-        subscription->bucket = bucket_of_name(resource, key->namespace, key->name);
+        subscription->hash = hash_name(resource, key->namespace, key->name);
     } else if (node != NULL) {
-        subscription->bucket = bucket_of(resource, SCOPE_NODE, *node);
+        subscription->hash = hash_scope(resource, SCOPE_NODE, *node);
     } else {
-        subscription->bucket = bucket_of(
+        subscription->hash = hash_scope(
             resource, key->namespace.size > 0 ? SCOPE_NAMESPACE : SCOPE_ALL, key->namespace);
     }
     subscription->is_parked = false;
@@ -86,28 +86,39 @@ void watch_dispatch_park(struct watch_dispatch *dispatch, struct watch_subscript
         }
     }
     list_remove(&subscription->link);
-    list_push_back(&dispatch->buckets[subscription->bucket], &subscription->link);
+    list_push_back(&dispatch->buckets[subscription->hash % BUCKETS], &subscription->link);
     subscription->is_parked = true;
 }
 
-static void wake_bucket(struct watch_dispatch *dispatch, uint32_t bucket)
+static void wake(struct watch_dispatch *dispatch, struct list *link)
 {
-    struct list *link;
+    struct watch_subscription *subscription = LIST_ITEM(link, struct watch_subscription, link);
 
-    while ((link = list_pop_front(&dispatch->buckets[bucket])) != NULL) {
-        struct watch_subscription *subscription = LIST_ITEM(link, struct watch_subscription, link);
+    subscription->is_parked = false;
+    list_remove(link);
+    list_push_back(&dispatch->awake, link);
+    dispatch->ops->on_woken(subscription);
+}
 
-        subscription->is_parked = false;
-        list_push_back(&dispatch->awake, link);
-        dispatch->ops->on_woken(subscription);
+/* A large entry touches most buckets, and each woken watch reads all its changes. The others in a
+ * bucket therefore stay parked. */
+static void wake_equal(struct watch_dispatch *dispatch, uint64_t hash)
+{
+    struct list *bucket = &dispatch->buckets[hash % BUCKETS];
+
+    for (struct list *link = bucket->next, *next; link != bucket; link = next) {
+        next = link->next;
+        if (LIST_ITEM(link, struct watch_subscription, link)->hash == hash) {
+            wake(dispatch, link);
+        }
     }
 }
 
 static void wake_node(struct watch_dispatch *dispatch, uint64_t resource, const struct object *pod)
 {
     if (pod != NULL) {
-        wake_bucket(
-            dispatch, bucket_of(resource, SCOPE_NODE, object_peek_text(pod, "spec", "nodeName")));
+        wake_equal(
+            dispatch, hash_scope(resource, SCOPE_NODE, object_peek_text(pod, "spec", "nodeName")));
     }
 }
 
@@ -123,10 +134,10 @@ static bool wake_some(struct watch_dispatch *dispatch, const struct change *chan
         return false;
     }
     resource = hash_of(key.resource);
-    wake_bucket(dispatch, bucket_of(resource, SCOPE_ALL, bytes_of(NULL, 0)));
-    wake_bucket(dispatch, bucket_of(resource, SCOPE_NAMESPACE, key.namespace));
-    wake_bucket(dispatch, bucket_of_name(resource, bytes_of(NULL, 0), key.name));
-    wake_bucket(dispatch, bucket_of_name(resource, key.namespace, key.name));
+    wake_equal(dispatch, hash_scope(resource, SCOPE_ALL, bytes_of(NULL, 0)));
+    wake_equal(dispatch, hash_scope(resource, SCOPE_NAMESPACE, key.namespace));
+    wake_equal(dispatch, hash_name(resource, bytes_of(NULL, 0), key.name));
+    wake_equal(dispatch, hash_name(resource, key.namespace, key.name));
     if (key.group.size == 0 && text_is(key.resource, "pods")) {
         wake_node(dispatch, resource, change->before);
         wake_node(dispatch, resource, change->after);
@@ -145,7 +156,9 @@ void watch_dispatch_wake(struct watch_dispatch *dispatch, const struct change_li
         is_for_all = !wake_some(dispatch, &changes->items[i]);
     }
     for (uint32_t bucket = 0; is_for_all && bucket < BUCKETS; bucket++) {
-        wake_bucket(dispatch, bucket);
+        while (!list_is_empty(&dispatch->buckets[bucket])) {
+            wake(dispatch, dispatch->buckets[bucket].next);
+        }
     }
 }
 

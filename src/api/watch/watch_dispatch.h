@@ -26,7 +26,7 @@
 
 struct watch_subscription {
     struct list link;
-    uint32_t bucket;
+    uint64_t hash; /* Of its resource and selector. */
     bool is_parked;
 };
 

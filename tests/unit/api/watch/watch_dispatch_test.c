@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/watch/watch_dispatch.h"
 
+#include <stdio.h>
+
 #include "base/auto.h"
 #include "base/env_sim.h"
 #include "base/pack.h"
@@ -137,6 +139,28 @@ TEST_WITH(a_change_wakes_the_watches_that_it_concerns, set_up, tear_down)
             "", ""),
         EVERY);
     assert_int_equal(rig->watches[5].served, 3);
+}
+
+/* Each woken watch reads all changes of the entry, which may be the renewals of thousands of nodes.
+ */
+TEST_WITH(changes_of_other_objects_wake_no_watch, set_up, tear_down)
+{
+    enum { NODES = 20000 };
+    struct rig *rig = *cmocka_state;
+
+    add(rig, object_key_of("", "services", "", ""), NULL);
+    add(rig, object_key_of("", "nodes", "", "n1"), NULL);
+    add(rig, object_key_of("", "pods", "", ""), "n1");
+    add(rig, object_key_of("coordination.k8s.io", "leases", "kube-node-lease", "n1"), NULL);
+    for (unsigned i = 0; i < NODES; i++) {
+        char name[16];
+
+        (void)snprintf(name, sizeof name, "n%u", i);
+        assert_int_equal(
+            change(rig, object_key_of("coordination.k8s.io", "leases", "kube-node-lease", name), "",
+                ""),
+            i == 1 ? 8 : 0);
+    }
 }
 
 static void send_to_all(struct rig *rig, uint32_t events)
