@@ -247,7 +247,7 @@ static void scan_containers(struct calls *calls, const struct doc *containers)
 }
 
 /* The values of a large ConfigMap, without the lines that scan_lines() skips. It is cached with the
- * object, because an incidents query checks the same version many times. */
+ * object, because incidents queries and dry runs check the same version many times. */
 struct excerpt {
     struct object_derived derived;
     size_t size; /* 0 if too much would remain. */
@@ -333,6 +333,9 @@ static struct doc read_values(struct breakage_state *state, struct bytes key, bo
 static void scan_config(struct calls *calls)
 {
     struct config_references references = {.spec = &calls->workload->pod.spec};
+    /* An excerpt does not show whether a line is a part of a text, which matters for a new call. */
+    const bool needs_only_addresses = calls->state->breakage->request.is_traffic_only ||
+                                      !breakage_may_reach(calls->state->breakage, BREAKAGE_NO_TEXT);
     struct doc values = doc_object();
     bool was_excerpt = false;
 
@@ -342,9 +345,8 @@ static void scan_config(struct calls *calls)
         const struct config_reference *reference = &references.items[i];
         struct bytes key = breakage_key(
             calls->state, reference->kind, calls->workload->pod.namespace->name, reference->name);
-        /* A dry run skips most files by their namespace. In a host's setting, every line counts. */
-        const bool may_be_excerpt = calls->state->breakage->request.is_traffic_only &&
-                                    reference->kind == KIND_CONFIG_MAP &&
+        /* In a host's setting, every line counts. */
+        const bool may_be_excerpt = needs_only_addresses && reference->kind == KIND_CONFIG_MAP &&
                                     !host_scan_is_setting(reference->alias);
 
         if (!bytes_are_equal(key, calls->source) || may_be_excerpt != was_excerpt) {

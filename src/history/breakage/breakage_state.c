@@ -102,8 +102,8 @@ bool breakage_differs(
     const struct object *after = object_map_get(view_map(breakage->after.view), key);
 
     return before == NULL || after == NULL ||
-           !bytes_are_equal(
-               object_peek_value(before, first, second), object_peek_value(after, first, second));
+           (before != after && !bytes_are_equal(object_peek_value(before, first, second),
+                                   object_peek_value(after, first, second)));
 }
 
 struct doc breakage_values(struct breakage_state *state, struct bytes key)
