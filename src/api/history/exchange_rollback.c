@@ -77,6 +77,7 @@ void exchange_rollback_deinit(struct exchange *exchange)
     rights_deinit(&back->rollback->prediction.rights);
     rollback_sequence_deinit(&back->rollback->prediction.sequence);
     memory_budget_hold(&back->rollback->prediction.held, 0);
+    rollback_progress_deinit(&back->rollback->prediction.schedule);
     rollback_progress_deinit(&back->rollback->progress);
     view_release(&back->rollback->now);
     view_release(&back->rollback->services);
@@ -448,7 +449,7 @@ void exchange_rollback_predict(struct exchange *exchange)
     }
     /* Of a sequence, only the next entry is simulated. */
     if (rollback->stage != STAGE_SINGLE && rollback->part.has_step == NULL &&
-        !exchange_rollback_divide(exchange)) {
+        !exchange_rollback_divide_next(exchange)) {
         return;
     }
     if (rollback->parts_count > 0) {
@@ -505,7 +506,7 @@ static enum err find_plan(struct exchange *exchange, const struct rollback_sourc
     }
     decrypted_versions_trim(&rollback->decrypted);
     rollback->options.is_split = rollback->stage != STAGE_SINGLE;
-    TRY(rollback_plan(&rollback->plan, source, rollback->scopes, &rollback->options));
+    TRY(exchange_rollback_plan_next(exchange, source));
     if (is_part || rollback->stage == STAGE_SINGLE ||
         exchange->arena.size > exchange->arena.size_max / SAVED_SHARE ||
         rollback_history_is_pending(&rollback->scan.history)) {

@@ -76,9 +76,10 @@ enum rollback_stage { STAGE_SINGLE, STAGE_PREDICTING, STAGE_PREDICTED, STAGE_COM
 /* What outlives the attempts while the entries are predicted. Texts are in the sequence's arena. */
 struct exchange_rollback_prediction {
     struct rollback_sequence sequence;
-    struct rollback pods;  /* Workloads whose new pods would not start. */
-    struct doc changes;    /* Of the response. */
-    struct doc unknown;    /* What could not be predicted, as texts. */
+    struct rollback_progress schedule; /* The parts that are left of the last divided plan. */
+    struct rollback pods;              /* Workloads whose new pods would not start. */
+    struct doc changes;                /* Of the response. */
+    struct doc unknown;                /* What could not be predicted, as texts. */
     struct bytes first_id; /* The ID of the steps that were planned from the current state. */
     const char *wait;      /* What later entries wait for; NULL: nothing. */
     struct rights rights;  /* After the entries so far. */
@@ -92,6 +93,8 @@ struct exchange_rollback {
     const struct rollback_step *admitted; /* With OBSTACLE_ADMISSION. */
     struct exchange_rollback_prediction prediction;
     struct rollback_progress progress;
+    struct rollback_focus focus;
+    bool is_focused; /* The plan has only the steps of the focus' entry. */
     /* The request. */
     struct doc request;
     struct when to, until;
@@ -166,7 +169,7 @@ void exchange_rollback_predict(struct exchange *exchange);
 /* Whether another entry must follow the one that is planned. */
 static inline bool exchange_rollback_has_more(const struct exchange_rollback *rollback)
 {
-    return rollback->parts_count > 0 || rollback->part.has_step != NULL ||
+    return rollback->parts_count > 0 || rollback->part.has_step != NULL || rollback->is_focused ||
            rollback_has_verb(&rollback->plan, ROLLBACK_REPLACE);
 }
 
@@ -176,6 +179,13 @@ bool exchange_rollback_begin_sequence(struct exchange *exchange);
 /* Add the simulated entry to the prediction. After the last, the stage is STAGE_PREDICTED, and the
  * plan and its ID are those of all entries. */
 bool exchange_rollback_add_entry(struct exchange *exchange);
+
+/* Plan the next entry, or else all that is left. Errors as rollback_plan(). */
+MUST_USE enum err exchange_rollback_plan_next(
+    struct exchange *exchange, const struct rollback_source *source);
+
+/* Divide that plan, before its simulation. `parts_count` is 0 if it is one entry. */
+bool exchange_rollback_divide_next(struct exchange *exchange);
 
 /* Reduce a new plan to what is left to do, and authorize that. */
 bool exchange_rollback_filter(struct exchange *exchange);
@@ -257,7 +267,7 @@ void exchange_rollback_fail_step(
  * plan. */
 bool exchange_rollback_check_size(struct exchange *exchange);
 
-/* Divide the rest of a sequence, before its simulation. `parts_count` is 0 if it is one entry. */
+/* Divide the plan. `parts_count` is 0 if it is one entry. */
 bool exchange_rollback_divide(struct exchange *exchange);
 
 /* Record the first part of the divided plan for the next attempt. */

@@ -71,6 +71,62 @@ static bool check_first_plan(struct exchange *exchange)
     return check(exchange, prediction->first_id.size > 0 ? ERR_OK : ERR_NO_MEMORY);
 }
 
+enum err exchange_rollback_plan_next(
+    struct exchange *exchange, const struct rollback_source *source)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    const struct arena_mark mark = arena_mark(&exchange->arena);
+    struct rollback_source focused = *source;
+
+    /* A part is taken from the same plan as before. */
+    if (rollback->part.has_step == NULL) {
+        rollback->is_focused = rollback_progress_focus(rollback->stage == STAGE_COMMITTING
+                                                           ? &rollback->progress
+                                                           : &rollback->prediction.schedule,
+            &rollback->focus);
+    }
+    if (rollback->is_focused) {
+        focused.focus = &rollback->focus;
+        TRY(rollback_plan(&rollback->plan, &focused, rollback->scopes, &rollback->options));
+        if (rollback_history_is_pending(&rollback->scan.history) ||
+            rollback_progress_narrow(&rollback->focus, &rollback->plan)) {
+            return ERR_OK;
+        }
+        arena_release(&exchange->arena, mark);
+        rollback->is_focused = false;
+    }
+    return rollback_plan(&rollback->plan, source, rollback->scopes, &rollback->options);
+}
+
+/* What later entries of the plan wait for; NULL if only its size divides it. */
+static const char *find_wait(const struct rollback *plan)
+{
+    const char *wait = rollback_parts_wait(plan);
+
+    wait = wait != NULL ? wait : rollback_swap_wait(plan);
+    return wait == NULL && rollback_has_verb(plan, ROLLBACK_REPLACE)
+               ? "the deletion of the objects to replace"
+               : wait;
+}
+
+/* The order of entries that wait for each other follows from all steps, so they get no focus. */
+bool exchange_rollback_divide_next(struct exchange *exchange)
+{
+    struct exchange_rollback *rollback = exchange->past.back.rollback;
+    struct exchange_rollback_prediction *prediction = &rollback->prediction;
+
+    if (!exchange_rollback_divide(exchange)) {
+        return false;
+    }
+    if (rollback->stage != STAGE_PREDICTING || rollback->is_focused) {
+        return true;
+    }
+    buffer_clear(&prediction->schedule.items);
+    return prediction->wait != NULL || find_wait(&rollback->plan) != NULL ||
+           check(exchange, rollback_progress_schedule(&prediction->schedule, &rollback->plan,
+                               rollback->parts, rollback->parts_count));
+}
+
 bool exchange_rollback_filter(struct exchange *exchange)
 {
     struct exchange_rollback *rollback = exchange->past.back.rollback;
@@ -108,13 +164,7 @@ bool exchange_rollback_begin_sequence(struct exchange *exchange)
     rights_init(&prediction->rights);
     prediction->pods.tree.arena = &prediction->sequence.arena;
     prediction->changes = prediction->unknown = doc_array();
-    prediction->wait = rollback_parts_wait(&rollback->plan);
-    if (prediction->wait == NULL) {
-        prediction->wait = rollback_swap_wait(&rollback->plan);
-    }
-    if (prediction->wait == NULL && rollback_has_verb(&rollback->plan, ROLLBACK_REPLACE)) {
-        prediction->wait = "the deletion of the objects to replace";
-    }
+    prediction->wait = find_wait(&rollback->plan);
     prediction->is_dry_run = exchange->is_dry_run;
     exchange->is_dry_run = true;
     forget_webhooks(exchange);
@@ -195,8 +245,15 @@ static enum err record_entry(struct exchange *exchange)
     struct exchange_rollback_prediction *prediction = &rollback->prediction;
     const struct rollback_outcome *outcome =
         rollback->simulation != NULL ? rollback_simulation_outcome(rollback->simulation) : NULL;
-    enum err err = rollback_progress_predict(&rollback->progress, &rollback->plan);
+    const bool is_scheduled = rollback->is_focused && rollback->part.has_step == NULL;
+    enum err err = rollback_progress_predict(
+        &rollback->progress, &rollback->plan, (uint8_t)prediction->sequence.entries, is_scheduled);
 
+    if (is_scheduled) {
+        rollback_progress_end_focus(&prediction->schedule, &rollback->focus);
+    } else if (rollback->is_focused) { /* It has outgrown one entry. */
+        buffer_clear(&prediction->schedule.items);
+    }
     for (uint32_t i = 0; err == ERR_OK && i < rollback->plan.count; i++) {
         err = add_change(exchange, rollback->plan.steps[i]);
     }

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "history/query/erased_versions.h"
 #include "history/replay/entries/redacted.h"
+#include "history/rollback/execution/rollback_progress.h"
 #include "history/rollback/kinds/rollback_replicas.h"
 #include "history/rollback/kinds/rollback_siblings.h"
 #include "history/rollback/kinds/rollback_swap.h"
@@ -730,7 +731,8 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
     const struct object *then = subject->then, *now = subject->now;
     struct bytes obstacle;
 
-    if (rollback_managers_is_version(then, now) && !has_returning_owner(planner, now)) {
+    if ((rollback_managers_is_version(then, now) && !has_returning_owner(planner, now)) ||
+        rollback_progress_omits(planner->source->focus, now != NULL ? now : then)) {
         return ERR_OK;
     }
     /* Treat a terminating object as deleted, unless the user asks for a claim's data. A claim can
@@ -780,21 +782,4 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
         arena_release(planner->source->arena, mark);
     }
     return ERR_OK;
-}
-
-enum err rollback_plan_object(
-    struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key)
-{
-    const struct rollback_source *source = planner->source;
-    struct rollback_subject subject = {.kind = kind,
-        .key = *key,
-        .then = view_get(source->then, key),
-        .after = source->after == NULL ? NULL : view_get(source->after, key),
-        .now = view_get(source->now, key),
-        .is_named = true};
-
-    if (subject.then == NULL && subject.now == NULL) {
-        return subject.after == NULL ? ERR_NOT_FOUND : ERR_OK;
-    }
-    return rollback_plan_subject(planner, &subject);
 }

@@ -91,6 +91,7 @@ struct rollback_source {
     const struct rollback_volume_history *volumes; /* NULL: nothing is known. */
     struct rollback_history *history; /* Records the lookups (rollback_history.h); may be NULL. */
     const struct rollback_filter *filter; /* rollback_filter.h; needs `history`. May be NULL. */
+    const struct rollback_focus *focus;   /* rollback_progress.h. NULL: plan the whole scope. */
     struct arena *arena;
     struct meter *meter;   /* For validation. May be NULL. */
     struct bytes now_text; /* RFC 3339. */

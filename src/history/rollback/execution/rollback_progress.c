@@ -6,11 +6,17 @@
 #include "base/auto.h"
 #include "base/check.h"
 #include "base/sha256.h"
+#include "base/siphash.h"
 #include "base/text.h"
 #include "base/try.h"
+#include "controllers/lookup.h"
 #include "history/diff/diff.h"
+#include "history/releases/release.h"
 #include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
+
+/* It has an odd length, so that a server of 0.11.0, whose items are shorter, refuses the text. */
+#define PREFIX "2"
 
 enum {
     ID_SIZE = 8,
@@ -28,14 +34,17 @@ enum flag {
     MUTATED = 8, /* What is written differs from what was asked for, so the step would recur. */
     KEPT = 16,   /* The user has seen a `keep` line for the object. */
     HAS_MUTATION = 32, /* The signature is now that of the step that recurs. */
-    HAS_VOLUME = 64    /* A claim returns with its data. */
+    HAS_VOLUME = 64,   /* A claim returns with its data. */
+    FOCUSED = 128      /* Its entry is planned with a focus. */
 };
 
-/* The text of a progress is its items in hexadecimal. */
+/* The text of a progress is PREFIX and its items in hexadecimal. */
 struct item {
     uint8_t id[ID_SIZE];
     uint8_t signature[SIGNATURE_SIZE];
     uint8_t flags;
+    uint8_t entry;        /* Of a step. */
+    uint8_t namespace[2]; /* A hash. */
 };
 
 /* The items of one object. */
@@ -100,11 +109,22 @@ static void set_signature(struct item *item, uint32_t signature)
     }
 }
 
+/* A fixed seed is enough, because a collision only makes the planner read more. */
+static uint16_t hash_namespace(struct bytes namespace)
+{
+    static const uint8_t seed[SIPHASH_KEY_SIZE];
+
+    return (uint16_t)siphash(seed, namespace);
+}
+
 static struct item item_of_step(const struct rollback_step *step)
 {
+    const uint16_t namespace = hash_namespace(step->key.namespace);
     struct item item = item_of_object(&step->key);
 
     set_signature(&item, step->signature);
+    item.namespace[0] = (uint8_t)(namespace >> 8);
+    item.namespace[1] = (uint8_t) namespace;
     item.flags = STEP | (step->verb != ROLLBACK_REPLACE ? WRITTEN : 0) |
                  (step->is_mutated || step->needs_token ? MUTATED : 0) |
                  (has_volume(step) ? HAS_VOLUME : 0);
@@ -165,6 +185,16 @@ static enum err append(struct rollback_progress *progress, struct item item)
 {
     progress->items.size_max = ROLLBACK_PROGRESS_ITEMS_MAX * sizeof item;
     return buffer_append(&progress->items, &item, sizeof item);
+}
+
+static enum err append_step(struct rollback_progress *progress, const struct rollback_step *step,
+    uint8_t entry, unsigned flags)
+{
+    struct item item = item_of_step(step);
+
+    item.entry = entry;
+    item.flags |= (uint8_t)flags;
+    return append(progress, item);
 }
 
 static int compare(const void *a, const void *b)
@@ -339,13 +369,14 @@ static enum err add_keeps(struct rollback_progress *progress, const struct rollb
     return err;
 }
 
-enum err rollback_progress_predict(struct rollback_progress *progress, const struct rollback *entry)
+enum err rollback_progress_predict(struct rollback_progress *progress, const struct rollback *entry,
+    uint8_t number, bool is_focused)
 {
     enum err err = ERR_OK;
 
     CHECK(!progress->is_fixed);
     for (uint32_t i = 0; err == ERR_OK && i < entry->count; i++) {
-        err = append(progress, item_of_step(&entry->steps[i]));
+        err = append_step(progress, &entry->steps[i], number, is_focused ? FOCUSED : 0);
     }
     for (uint32_t i = 0; err == ERR_OK && i < entry->consequences_count; i++) {
         if (rollback_loses_data(entry->consequences[i].effect)) {
@@ -372,6 +403,129 @@ void rollback_progress_fix(struct rollback_progress *progress)
         }
     }
     progress->is_fixed = true;
+}
+
+/* -- Planning with a focus --------------------------------------------------------------------- */
+
+enum err rollback_progress_schedule(struct rollback_progress *schedule, const struct rollback *plan,
+    const uint32_t *parts, uint32_t parts_count)
+{
+    for (uint32_t i = 0; i < plan->count && parts_count <= UINT8_MAX; i++) {
+        if (parts[i] > 0) {
+            TRY(append_step(schedule, &plan->steps[i], (uint8_t)parts[i],
+                parts[i] + 1 < parts_count ? PENDING | FOCUSED : PENDING));
+        }
+    }
+    sort(schedule);
+    return ERR_OK;
+}
+
+static bool is_due(const struct rollback_focus *focus, const struct item *item)
+{
+    return (item->flags & PENDING) != 0 && item->entry == focus->entry;
+}
+
+bool rollback_progress_focus(
+    const struct rollback_progress *progress, struct rollback_focus *out_focus)
+{
+    const struct range all = all_items(progress);
+    const struct item *first = NULL;
+
+    for (size_t i = 0; i < all.count; i++) {
+        if ((all.items[i].flags & PENDING) != 0 &&
+            (first == NULL || all.items[i].entry < first->entry)) {
+            first = &all.items[i];
+        }
+    }
+    if (first == NULL || (first->flags & FOCUSED) == 0) {
+        return false;
+    }
+    *out_focus = (struct rollback_focus){.progress = progress, .entry = first->entry};
+    for (size_t i = 0; i < all.count; i++) {
+        const unsigned bit = (unsigned)all.items[i].namespace[0] << 8 | all.items[i].namespace[1];
+
+        if (is_due(out_focus, &all.items[i])) {
+            out_focus->namespaces[bit / 8] |= (uint8_t)(1u << bit % 8);
+        }
+    }
+    return true;
+}
+
+static bool has_due_step(const struct rollback_focus *focus, const struct object_key *key)
+{
+    const struct range range = find(focus->progress, item_of_object(key));
+
+    for (size_t i = 0; i < range.count; i++) {
+        if (is_due(focus, &range.items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Steps depend on each other within a namespace. Most bytes are in ConfigMaps and Secrets, which
+ * are in the entry of any step that depends on them, or before it. Helm's records are not. */
+bool rollback_progress_omits(const struct rollback_focus *focus, const struct object *object)
+{
+    struct object_key key;
+    unsigned bit;
+
+    if (focus == NULL) {
+        return false;
+    }
+    key = lookup_key(object);
+    bit = hash_namespace(key.namespace);
+    return (focus->namespaces[bit / 8] & 1u << bit % 8) == 0 ||
+           (key.group.size == 0 &&
+               (text_is(key.resource, "configmaps") || text_is(key.resource, "secrets")) &&
+               !release_is_helm_record(object) && !has_due_step(focus, &key));
+}
+
+bool rollback_progress_narrow(const struct rollback_focus *focus, struct rollback *plan)
+{
+    const struct range all = all_items(focus->progress);
+    uint32_t steps = 0, lines = 0, due = 0;
+
+    for (uint32_t i = 0; i < plan->count; i++) {
+        struct rollback_step step = plan->steps[i];
+        const struct item *item;
+
+        step.signature = rollback_progress_signature(&plan->tree, &step);
+        item = find_step(focus->progress, &step);
+        if (item == NULL) {
+            return false;
+        }
+        if (is_due(focus, item)) {
+            plan->steps[steps++] = step;
+        }
+    }
+    plan->count = steps;
+    plan->data_losses = 0;
+    for (uint32_t i = 0; i < plan->consequences_count; i++) {
+        const struct rollback_consequence line = plan->consequences[i];
+
+        if (has_due_step(focus, &line.key)) {
+            plan->consequences[lines++] = line;
+            plan->data_losses += rollback_loses_data(line.effect);
+        }
+    }
+    plan->consequences_count = lines;
+    for (size_t i = 0; i < all.count; i++) {
+        due += is_due(focus, &all.items[i]);
+    }
+    return steps == due && plan->tree.err == ERR_OK;
+}
+
+void rollback_progress_end_focus(
+    struct rollback_progress *schedule, const struct rollback_focus *focus)
+{
+    const struct range all = all_items(schedule);
+
+    for (size_t i = 0; i < all.count; i++) {
+        if (is_due(focus, &all.items[i])) {
+            all.items[i].flags &= (uint8_t)~PENDING;
+        }
+    }
 }
 
 /* -- Committing an entry ----------------------------------------------------------------------- */
@@ -556,21 +710,24 @@ struct bytes rollback_progress_plan_id(
 
 struct bytes rollback_progress_encode(const struct rollback_progress *progress, struct arena *arena)
 {
-    char *text = arena_alloc(arena, 2 * progress->items.size + 1);
+    const size_t size = strlen(PREFIX) + 2 * progress->items.size;
+    char *text = arena_alloc(arena, size + 1);
 
     if (text == NULL) {
         return bytes_of(NULL, 0);
     }
-    text_write_hex(buffer_bytes(&progress->items), text);
-    return bytes_of(text, 2 * progress->items.size);
+    text_write_hex(buffer_bytes(&progress->items), stpcpy(text, PREFIX));
+    return bytes_of(text, size);
 }
 
 enum err rollback_progress_decode(struct bytes text, struct rollback_progress *progress)
 {
     const size_t item_size = 2 * sizeof(struct item);
-    enum err err = text.size == 0 || text.size % item_size != 0 ? ERR_MALFORMED : ERR_OK;
+    const bool is_whole = text_begins(text, PREFIX) && text.size > item_size &&
+                          text.size % item_size == strlen(PREFIX);
+    enum err err = is_whole ? ERR_OK : ERR_MALFORMED;
 
-    for (size_t at = 0; err == ERR_OK && at < text.size; at += item_size) {
+    for (size_t at = strlen(PREFIX); err == ERR_OK && at < text.size; at += item_size) {
         struct item item = {0};
 
         for (size_t i = 0; i < sizeof item; i++) {

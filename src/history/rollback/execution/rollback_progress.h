@@ -6,6 +6,9 @@
  * that were predicted, and which of them are done. The client carries it from request to request
  * as a text. It needs no signature: it only narrows a plan, which is then authorized as usual.
  *
+ * Planning all that is left for each entry would take quadratic time. The progress therefore also
+ * tells which entry a step belongs to, so that the planner can leave out the objects of the others.
+ *
  * A step is identified by hashes of its key, action and changed field paths. Values are left out,
  * because UIDs and allocations differ between a prediction and the real run.
  *
@@ -26,6 +29,13 @@ struct rollback_progress {
     bool is_fixed;       /* The prediction is over, and no step can be added. */
 };
 
+/* The objects that the plan of one entry reads. */
+struct rollback_focus {
+    const struct rollback_progress *progress;
+    uint8_t entry;
+    uint8_t namespaces[(UINT16_MAX + 1) / 8]; /* A bit for the hash of each. */
+};
+
 void rollback_progress_deinit(struct rollback_progress *progress);
 
 /* The hash of a step's action and field paths. */
@@ -37,9 +47,30 @@ uint32_t rollback_progress_signature(struct tree *tree, const struct rollback_st
 MUST_USE enum err rollback_progress_filter(
     struct rollback_progress *progress, struct rollback *plan);
 
-/* Add a predicted entry. ERR_TOO_BIG, ERR_NO_MEMORY. */
-MUST_USE enum err rollback_progress_predict(
-    struct rollback_progress *progress, const struct rollback *entry);
+/* Add the predicted entry `number`. `is_focused`: it was planned with a focus. ERR_TOO_BIG,
+ * ERR_NO_MEMORY. */
+MUST_USE enum err rollback_progress_predict(struct rollback_progress *progress,
+    const struct rollback *entry, uint8_t number, bool is_focused);
+
+/* Fill the empty `schedule` with the parts of a divided plan, from the second on. The last gets no
+ * focus, because it must find whatever else is left. ERR_TOO_BIG, ERR_NO_MEMORY. */
+MUST_USE enum err rollback_progress_schedule(struct rollback_progress *schedule,
+    const struct rollback *plan, const uint32_t *parts, uint32_t parts_count);
+
+/* Set the focus to the next entry. False if that needs the plan of all that is left. */
+bool rollback_progress_focus(
+    const struct rollback_progress *progress, struct rollback_focus *out_focus);
+
+/* Whether the planner leaves this object out. `focus` may be NULL. */
+bool rollback_progress_omits(const struct rollback_focus *focus, const struct object *object);
+
+/* Reduce a plan that was made with `focus` to the steps of its entry, and to their lines. False if
+ * it lacks one of them, or has a step that was not predicted: the plan is then of no use. */
+bool rollback_progress_narrow(const struct rollback_focus *focus, struct rollback *plan);
+
+/* Mark the steps of the focus' entry as done. */
+void rollback_progress_end_focus(
+    struct rollback_progress *schedule, const struct rollback_focus *focus);
 
 /* End the prediction. All steps are then still to be done. */
 void rollback_progress_fix(struct rollback_progress *progress);

@@ -10,6 +10,7 @@
 #include "controllers/lookup.h"
 #include "controllers/lookup/lookup_view.h"
 #include "history/replay/entries/redacted.h"
+#include "history/rollback/execution/rollback_progress.h"
 #include "history/rollback/kinds/rollback_former_values.h"
 #include "history/rollback/kinds/rollback_pending_rollout.h"
 #include "history/rollback/kinds/rollback_stuck_pods.h"
@@ -677,7 +678,8 @@ static enum err scan_templates(struct search *search)
 
     lookup_list_all(&pods, search->source->now, KIND_POD);
     while (search->former.scope != NULL && (pod = view_list_next(&pods)) != NULL) {
-        if (object_created_revision(pod) > view_stat(search->source->then)->revision) {
+        if (object_created_revision(pod) > view_stat(search->source->then)->revision &&
+            !rollback_progress_omits(search->source->focus, pod)) {
             TRY(scan_template(search, pod));
         }
     }
@@ -748,6 +750,9 @@ enum err rollback_find_stale_pods(struct rollback *rollback, const struct rollba
     while ((pod = view_list_next(&pods)) != NULL) {
         struct arena_mark mark = arena_mark(rollback->tree.arena);
 
+        if (rollback_progress_omits(source->focus, pod)) {
+            continue;
+        }
         TRY(scan_pod(&search, pod));
         if (!search.is_reader && !search.holds_former) {
             arena_release(rollback->tree.arena, mark);
