@@ -3,6 +3,7 @@
  * docs/reference/rollback-rules.md: change both together. */
 #include "history/rollback/check/rollback_check_impl.h"
 
+#include "base/auto.h"
 #include "base/text.h"
 #include "base/text_match.h"
 #include "history/releases/release_summary.h"
@@ -361,11 +362,21 @@ static bool is_stopped_by_hand(
            rollback_managers_is_switched_off(view, subject->kind, &subject->key, &check->scratch);
 }
 
-static bool is_autoscaled(struct check *check, const struct check_subject *subject)
+/* Whether a program has scaled the workload, and either still does, or the plan warns of that. */
+static bool is_scaled_by_program(struct check *check, const struct check_subject *subject)
 {
     const struct doc before = check_open(check, subject->kind, subject->before);
+    AUTO(object_map_deinit)
+    struct object_map scalers =
+        rollback_managers_custom_autoscalers(check->end, &subject->key, &check->scratch);
 
-    return is_controlled(subject, subject->end) || rollback_managers_scaler(&before).size > 0 ||
+    return rollback_managers_scaler(&before).size > 0 &&
+           (scalers.count > 0 || check_find(check, &subject->key)->has_warning);
+}
+
+static bool is_autoscaled(struct check *check, const struct check_subject *subject)
+{
+    return is_controlled(subject, subject->end) || is_scaled_by_program(check, subject) ||
            (rollback_managers_autoscaler(check->end, subject->kind, &subject->key, &check->scratch)
                        .size > 0 &&
                !is_stopped_by_hand(check, subject, check->end) &&

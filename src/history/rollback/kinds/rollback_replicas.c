@@ -2,7 +2,7 @@
 /* A rollback leaves a replica count alone if an autoscaler or a Deployment will set it. */
 #include "history/rollback/kinds/rollback_replicas.h"
 
-#include "base/doc_msgpack.h"
+#include "base/auto.h"
 #include "base/text.h"
 #include "base/try.h"
 #include "controllers/lookup.h"
@@ -15,7 +15,6 @@
 #include "schema/builtin.h"
 #include "schema/field/field.h"
 #include "state/object_doc.h"
-#include "state/registry/type_registry.h"
 
 /* The spec that the subject's HorizontalPodAutoscaler has after the rollback; NULL: it has none. */
 static const struct doc *planned_autoscaler(
@@ -50,43 +49,22 @@ static const struct doc *planned_autoscaler(
                : NULL;
 }
 
-static bool targets(
-    const struct object *scaler, const struct rollback_subject *subject, struct arena *arena)
-{
-    const struct arena_mark mark = arena_mark(arena);
-    struct doc target;
-    const bool is_target =
-        doc_msgpack_decode(
-            object_peek_value(scaler, "spec", "scaleTargetRef"), arena, &target, NULL) == ERR_OK &&
-        bytes_are_equal(GET_TEXT(&target, CrossVersionObjectReference.name), subject->key.name);
-
-    arena_release(arena, mark);
-    return is_target;
-}
-
-/* Whether a custom resource that scales the subject, such as KEDA's ScaledObject, outlasts the
- * plan. A field manager shows only that a program once scaled it. */
-static bool has_custom_autoscaler(
+/* A field manager shows only that a program once scaled the subject. */
+static bool keeps_custom_autoscaler(
     const struct rollback_planner *planner, const struct rollback_subject *subject)
 {
-    const struct registry_entry *entry;
-    struct registry_walk walk;
+    AUTO(object_map_deinit)
+    struct object_map scalers = rollback_managers_custom_autoscalers(
+        planner->source->now, &subject->key, planner->source->arena);
+    struct object_map_cursor cursor;
+    const struct object *scaler;
 
-    registry_walk_init(&walk, planner->source->now, bytes_of(NULL, 0));
-    while ((entry = registry_walk_next(&walk)) != NULL) {
-        const struct object *object;
-        struct view_list list;
+    object_map_seek(&cursor, &scalers, bytes_of(NULL, 0));
+    while ((scaler = object_map_next(&cursor)) != NULL) {
+        const struct object_key key = lookup_key(scaler);
 
-        lookup_list_resource(&list, planner->source->now, entry->storage->group,
-            entry->storage->plural, subject->key.namespace);
-        while ((object = view_list_next(&list)) != NULL &&
-               object_peek_has(object, "spec", "scaleTargetRef")) {
-            const struct object_key key = lookup_key(object);
-
-            if (targets(object, subject, planner->source->arena) &&
-                !rollback_is_terminating(object) && !rollback_removes(planner, &key)) {
-                return true;
-            }
+        if (!rollback_removes(planner, &key)) {
+            return true;
         }
     }
     return false;
@@ -118,7 +96,7 @@ static struct bytes find_scaler(struct rollback_planner *planner,
     if (returns_to_deployment(planner, subject)) {
         return bytes_of_string("its Deployment");
     }
-    if (tool.size > 0 && has_custom_autoscaler(planner, subject)) {
+    if (tool.size > 0 && keeps_custom_autoscaler(planner, subject)) {
         return tool;
     }
     /* Scaling to zero by hand switches a HorizontalPodAutoscaler off. */

@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "schema/apply/kind_order.h"
 #include "schema/builtin.h"
+#include "schema/field/field.h"
 #include "state/object_peek.h"
 #include "state/size_quota.h"
 
@@ -47,6 +48,7 @@ struct grouping {
     struct map late_claims;  /* A recreated claim that awaits admission, by namespace. */
     struct map late_configs; /* The same for a ConfigMap or Secret, also an existing one. */
     struct map inputs;       /* What pods read when they start, by input_name(). */
+    struct map autoscalers;  /* Deleted ones, by the input_name() of their workloads. */
     bool awaits_admission, needs_operator; /* Whether any step does. */
 };
 
@@ -59,6 +61,7 @@ static void grouping_deinit(struct grouping *grouping)
     map_deinit(&grouping->late_claims);
     map_deinit(&grouping->late_configs);
     map_deinit(&grouping->inputs);
+    map_deinit(&grouping->autoscalers);
 }
 
 static bool is_config(const struct rollback_step *step)
@@ -384,6 +387,52 @@ static enum err delay_workloads(struct grouping *grouping)
     return ERR_OK;
 }
 
+/* -- Autoscalers ------------------------------------------------------------------------------- */
+
+/* Record the deleted autoscalers. A custom one need not name the kind of its target. */
+static enum err find_autoscalers(struct grouping *grouping)
+{
+    const struct rollback *plan = grouping->plan;
+
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct rollback_step *step = &plan->steps[i];
+        struct bytes name = GET_TEXT(&step->old, HorizontalPodAutoscaler.spec.scaleTargetRef.name);
+        struct member *member = &grouping->members[i];
+
+        if (step->verb == ROLLBACK_DELETE && name.size > 0) {
+            name = input_name(plan->tree.arena, KIND_NONE, step->key.namespace, name);
+            TRY(name.size > 0 ? ERR_OK : ERR_NO_MEMORY);
+            (void)join(member, map_get(&grouping->autoscalers, name));
+            TRY(map_set(&grouping->autoscalers, name, member));
+        }
+    }
+    return ERR_OK;
+}
+
+/* An autoscaler is deleted with the step of its workload, or it would change the restored count. */
+static enum err join_autoscalers(struct grouping *grouping)
+{
+    const struct rollback *plan = grouping->plan;
+
+    TRY(find_autoscalers(grouping));
+    for (uint32_t i = 0; grouping->autoscalers.count > 0 && i < plan->count; i++) {
+        const struct rollback_step *step = &plan->steps[i];
+        const struct bytes name =
+            input_name(plan->tree.arena, KIND_NONE, step->key.namespace, step->key.name);
+        struct member *autoscaler = map_get(&grouping->autoscalers, name);
+
+        TRY(name.size > 0 ? ERR_OK : ERR_NO_MEMORY);
+        if (autoscaler != NULL && HAS(&step->wanted, Workload.spec.replicas)) {
+            autoscaler = root_of(autoscaler);
+            if (autoscaler->phase == PHASE_DELETIONS) {
+                autoscaler->phase = PHASE_WORKLOADS;
+            }
+            (void)join(&grouping->members[i], autoscaler);
+        }
+    }
+    return ERR_OK;
+}
+
 /* -- Parts ------------------------------------------------------------------------------------- */
 
 static enum phase phase_of_group(const struct member *root)
@@ -458,7 +507,9 @@ enum err rollback_parts_assign(const struct rollback *plan,
     map_init(&grouping.late_claims, seed, ROLLBACK_STEPS_MAX);
     map_init(&grouping.late_configs, seed, ROLLBACK_STEPS_MAX);
     map_init(&grouping.inputs, seed, ROLLBACK_STEPS_MAX);
+    map_init(&grouping.autoscalers, seed, ROLLBACK_STEPS_MAX);
     TRY(find_groups(&grouping));
+    TRY(join_autoscalers(&grouping));
     TRY(delay_workloads(&grouping));
     *out_count = fill_parts(&grouping);
     for (uint32_t i = 0; i < plan->count; i++) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "history/rollback/scope/rollback_managers.h"
 
+#include "base/doc_msgpack.h"
 #include "base/text.h"
 #include "controllers/autoscaler/autoscaler_reference.h"
 #include "controllers/lookup.h"
@@ -10,6 +11,8 @@
 #include "schema/field/field.h"
 #include "schema/field_set.h"
 #include "state/object_doc.h"
+#include "state/object_peek.h"
+#include "state/registry/type_registry.h"
 #include "state/selector_index.h"
 
 struct bytes rollback_managers_scaler(const struct doc *object)
@@ -23,6 +26,44 @@ struct bytes rollback_managers_scaler(const struct doc *object)
         }
     }
     return bytes_of(NULL, 0);
+}
+
+static bool targets(const struct object *scaler, struct bytes name, struct arena *arena)
+{
+    const struct arena_mark mark = arena_mark(arena);
+    struct doc target;
+    const bool is_target =
+        doc_msgpack_decode(
+            object_peek_value(scaler, "spec", "scaleTargetRef"), arena, &target, NULL) == ERR_OK &&
+        bytes_are_equal(GET_TEXT(&target, CrossVersionObjectReference.name), name);
+
+    arena_release(arena, mark);
+    return is_target;
+}
+
+struct object_map rollback_managers_custom_autoscalers(
+    const struct view *view, const struct object_key *key, struct arena *arena)
+{
+    const struct registry_entry *entry;
+    struct object_map scalers = {0};
+    struct registry_walk walk;
+
+    registry_walk_init(&walk, view, bytes_of(NULL, 0));
+    while ((entry = registry_walk_next(&walk)) != NULL) {
+        struct object *object;
+        struct view_list list;
+
+        lookup_list_resource(
+            &list, view, entry->storage->group, entry->storage->plural, key->namespace);
+        while ((object = view_list_next(&list)) != NULL &&
+               object_peek_has(object, "spec", "scaleTargetRef")) {
+            if (targets(object, key->name, arena) &&
+                !object_peek_has(object, "metadata", "deletionTimestamp")) {
+                object_unref(object_map_put(&scalers, object_ref(object)));
+            }
+        }
+    }
+    return scalers;
 }
 
 bool rollback_managers_is_target(

@@ -23,6 +23,11 @@ bool rollback_managers_is_target(
 struct bytes rollback_managers_autoscaler(const struct view *view, const struct schema_kind *kind,
     const struct object_key *key, struct arena *arena);
 
+/* The custom resources in `view` that scale the object, such as KEDA's ScaledObjects. The caller
+ * frees the map. */
+struct object_map rollback_managers_custom_autoscalers(
+    const struct view *view, const struct object_key *key, struct arena *arena);
+
 /* For a workload that has zero replicas in `view`: whether no HorizontalPodAutoscaler would scale
  * it up again, because somebody else has set that count. */
 bool rollback_managers_is_switched_off(const struct view *view, const struct schema_kind *kind,

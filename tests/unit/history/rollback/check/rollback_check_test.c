@@ -132,6 +132,17 @@ TEST_WITH(zero_replicas_that_a_user_has_set_are_not_autoscaled, NULL, script_tea
         "");
 }
 
+TEST_WITH(a_count_is_autoscaled_only_if_the_autoscaler_remains, NULL, script_teardown)
+{
+    script_given("crd/widgets; deploy/d spec.replicas: 2; then; name deploy/d; "
+                 "deploy/d spec.replicas: 5; manages keda/scale deploy/d spec.replicas; "
+                 "widget/w spec.scaleTargetRef: {kind: Deployment, name: d}; now");
+    ENDS("", "");
+    ENDS("delete widget/w", "keep deploy/d [spec.replicas]");
+    ENDS("terminate widget/w", "keep deploy/d [spec.replicas]");
+    ENDS("widget/w spec.scaleTargetRef.name: other", "keep deploy/d [spec.replicas]");
+}
+
 TEST_WITH(a_claim_must_have_its_volume, NULL, script_teardown)
 {
     ENDS("pvc/a spec.volumeName: v; then; recreate pvc/a; pvc/a spec.volumeName: w",

@@ -131,6 +131,28 @@ TEST_WITH(a_restart_stays_with_its_cause_and_deletions_come_last, setup, teardow
     assert_string_equal(parts, "unread | read agent | added");
 }
 
+TEST_WITH(an_autoscaler_is_deleted_with_the_step_of_its_workload, setup, teardown)
+{
+    const char *type = "apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler";
+
+    (void)put(CORE("ResourceQuota"), "quota", "", "");
+    (void)put(APPS("Deployment"), "web", "", WORKLOAD);
+    then = state_view(rig.state);
+    (void)put(CORE("ResourceQuota"), "quota", "", "spec: {hard: {pods: '9'}}");
+    (void)put(APPS("Deployment"), "web", "",
+        "spec: {replicas: 3, selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: "
+        "b}}, " POD "}}");
+    (void)put(type, "own", "",
+        "spec: {maxReplicas: 3, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: "
+        "web}}");
+    (void)put(type, "other", "",
+        "spec: {maxReplicas: 3, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: "
+        "api}}");
+    now = state_view(rig.state);
+    assert_string_equal(
+        divide((struct rollback_parts_options){.size_max = 1}), "web own | quota | other");
+}
+
 /* The plan recreates a workload that uses the ConfigMap "read", and restores two ConfigMaps. */
 static void prepare_reader(const char *current)
 {
