@@ -89,7 +89,7 @@ enum err exchange_rollback_plan_next(
         focused.focus = &rollback->focus;
         TRY(rollback_plan(&rollback->plan, &focused, rollback->scopes, &rollback->options));
         if (rollback_history_is_pending(&rollback->scan.history) ||
-            rollback_progress_narrow(&rollback->focus, &rollback->plan)) {
+            rollback_progress_narrow(&rollback->progress, &rollback->focus, &rollback->plan)) {
             return ERR_OK;
         }
         arena_release(&exchange->arena, mark);
@@ -109,6 +109,17 @@ static const char *find_wait(const struct rollback *plan)
                : wait;
 }
 
+/* Whether it resumes a replacement, whose recreations wait for the volumes of all claims. */
+static bool has_recreation(const struct rollback *plan)
+{
+    for (uint32_t i = 0; i < plan->count; i++) {
+        if (plan->steps[i].replaced != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The order of entries that wait for each other follows from all steps, so they get no focus. */
 bool exchange_rollback_divide_next(struct exchange *exchange)
 {
@@ -123,6 +134,7 @@ bool exchange_rollback_divide_next(struct exchange *exchange)
     }
     buffer_clear(&prediction->schedule.items);
     return prediction->wait != NULL || find_wait(&rollback->plan) != NULL ||
+           has_recreation(&rollback->plan) ||
            check(exchange, rollback_progress_schedule(&prediction->schedule, &rollback->plan,
                                rollback->parts, rollback->parts_count));
 }
@@ -137,6 +149,9 @@ bool exchange_rollback_filter(struct exchange *exchange)
         !exchange_rollback_authorize_steps(exchange) ||
         !exchange_rollback_authorize_later(exchange)) {
         return false;
+    }
+    if (rollback->stage == STAGE_PREDICTING) {
+        rollback_sequence_drop_warned(&rollback->prediction.sequence, &rollback->plan);
     }
     step = rollback_progress_find_premature(&rollback->progress, &rollback->plan);
     return step == NULL ||

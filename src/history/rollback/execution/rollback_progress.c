@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "controllers/lookup.h"
 #include "history/diff/diff.h"
+#include "history/releases/gitops_tracking_record.h"
 #include "history/releases/release.h"
 #include "history/rollback/rollback_impl.h"
 #include "schema/builtin.h"
@@ -464,7 +465,8 @@ static bool has_due_step(const struct rollback_focus *focus, const struct object
 }
 
 /* Steps depend on each other within a namespace. Most bytes are in ConfigMaps and Secrets, which
- * are in the entry of any step that depends on them, or before it. Helm's records are not. */
+ * are in the entry of any step that depends on them, or before it. Helm's records are not. An
+ * Application or the like brings back objects in other namespaces. */
 bool rollback_progress_omits(const struct rollback_focus *focus, const struct object *object)
 {
     struct object_key key;
@@ -475,13 +477,28 @@ bool rollback_progress_omits(const struct rollback_focus *focus, const struct ob
     }
     key = lookup_key(object);
     bit = hash_namespace(key.namespace);
+    if (gitops_record_is_source(&key)) {
+        return false;
+    }
     return (focus->namespaces[bit / 8] & 1u << bit % 8) == 0 ||
            (key.group.size == 0 &&
                (text_is(key.resource, "configmaps") || text_is(key.resource, "secrets")) &&
                !release_is_helm_record(object) && !has_due_step(focus, &key));
 }
 
-bool rollback_progress_narrow(const struct rollback_focus *focus, struct rollback *plan)
+/* Such a step is dropped from any plan: the user may not make it, or admission makes it recur. */
+static bool may_be_dropped(
+    const struct rollback_progress *progress, const struct rollback_step *step)
+{
+    const struct range range = find(progress, item_of_object(&step->key));
+
+    return step->is_optional ||
+           (step->verb == ROLLBACK_RESTORE && range.count == 1 &&
+               (range.items[0].flags & (WRITTEN | MUTATED)) == (WRITTEN | MUTATED));
+}
+
+bool rollback_progress_narrow(const struct rollback_progress *progress,
+    const struct rollback_focus *focus, struct rollback *plan)
 {
     const struct range all = all_items(focus->progress);
     uint32_t steps = 0, lines = 0, due = 0;
@@ -492,10 +509,10 @@ bool rollback_progress_narrow(const struct rollback_focus *focus, struct rollbac
 
         step.signature = rollback_progress_signature(&plan->tree, &step);
         item = find_step(focus->progress, &step);
-        if (item == NULL) {
+        if (item == NULL && !may_be_dropped(progress, &step)) {
             return false;
         }
-        if (is_due(focus, item)) {
+        if (item != NULL && is_due(focus, item)) {
             plan->steps[steps++] = step;
         }
     }

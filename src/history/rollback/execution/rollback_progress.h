@@ -65,8 +65,9 @@ bool rollback_progress_focus(
 bool rollback_progress_omits(const struct rollback_focus *focus, const struct object *object);
 
 /* Reduce a plan that was made with `focus` to the steps of its entry, and to their lines. False if
- * it lacks one of them, or has a step that was not predicted: the plan is then of no use. */
-bool rollback_progress_narrow(const struct rollback_focus *focus, struct rollback *plan);
+ * it lacks one of them, or has an unexpected step: the plan is then of no use. */
+bool rollback_progress_narrow(const struct rollback_progress *progress,
+    const struct rollback_focus *focus, struct rollback *plan);
 
 /* Mark the steps of the focus' entry as done. */
 void rollback_progress_end_focus(

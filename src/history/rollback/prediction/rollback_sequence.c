@@ -23,6 +23,7 @@ void rollback_sequence_init(struct rollback_sequence *sequence, struct view *now
         .views = {view_ref(now)},
         .plan.tree.arena = &sequence->arena};
     init_map(&sequence->restarted, now);
+    init_map(&sequence->warned, now);
 }
 
 void rollback_sequence_deinit(struct rollback_sequence *sequence)
@@ -32,6 +33,7 @@ void rollback_sequence_deinit(struct rollback_sequence *sequence)
     }
     object_map_deinit(&sequence->changed);
     map_deinit(&sequence->restarted);
+    map_deinit(&sequence->warned);
     arena_deinit(&sequence->arena);
 }
 
@@ -108,6 +110,21 @@ static enum err drop_outdated_keeps(
     return err;
 }
 
+void rollback_sequence_drop_warned(const struct rollback_sequence *sequence, struct rollback *plan)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < plan->consequences_count; i++) {
+        const struct rollback_consequence line = plan->consequences[i];
+
+        if (line.effect != ROLLBACK_WARNS ||
+            map_get(&sequence->warned, text_of(plan->tree.arena, &line.key)) == NULL) {
+            plan->consequences[count++] = line;
+        }
+    }
+    plan->consequences_count = count;
+}
+
 static enum err add_line(struct rollback_sequence *sequence, struct rollback_consequence line)
 {
     struct tree *tree = &sequence->plan.tree;
@@ -116,6 +133,9 @@ static enum err add_line(struct rollback_sequence *sequence, struct rollback_con
     line.volume = copy(tree, line.volume);
     line.why = copy(tree, line.why);
     line.guard = NULL;
+    if (line.effect == ROLLBACK_WARNS) {
+        TRY(add_key(&sequence->warned, &sequence->arena, &line.key));
+    }
     return rollback_add_consequence(&sequence->plan, &line);
 }
 

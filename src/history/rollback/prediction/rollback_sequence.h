@@ -27,6 +27,7 @@ struct rollback_sequence {
     struct rollback plan;      /* Of all entries. A step has only its verb, kind and key. */
     struct object_map changed; /* As in struct rollback_outcome. */
     struct map restarted;      /* The namespaces in which a Service or workload changes. */
+    struct map warned;         /* The objects that have a warning. */
 };
 
 void rollback_sequence_init(struct rollback_sequence *sequence, struct view *now);
@@ -37,6 +38,10 @@ static inline struct view *rollback_sequence_view(const struct rollback_sequence
 {
     return sequence->views[sequence->entries];
 }
+
+/* Remove the planner's warnings about objects that already have one. The first plan has judged all
+ * steps together, and a later one only the rest. */
+void rollback_sequence_drop_warned(const struct rollback_sequence *sequence, struct rollback *plan);
 
 /* Add an entry with its consequences. `outcome` is NULL if it writes nothing, and it is then not
  * counted. ERR_TOO_MANY, ERR_NO_MEMORY. */

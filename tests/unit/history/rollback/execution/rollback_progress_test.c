@@ -147,21 +147,42 @@ TEST_WITH(a_focused_plan_needs_its_steps_and_no_unknown_one, setup, teardown)
 
     schedule(&later, &focus);
     plan_again("bd");
-    assert_false(rollback_progress_narrow(&focus, &plan));
+    assert_false(rollback_progress_narrow(&progress, &focus, &plan));
     plan_again("bcx");
-    assert_false(rollback_progress_narrow(&focus, &plan));
+    assert_false(rollback_progress_narrow(&progress, &focus, &plan));
     plan_again("bc");
     steps[1].verb = ROLLBACK_RESTART;
-    assert_false(rollback_progress_narrow(&focus, &plan));
+    assert_false(rollback_progress_narrow(&progress, &focus, &plan));
+    plan_again("bcx");
+    steps[2].is_optional = true;
+    assert_true(rollback_progress_narrow(&progress, &focus, &plan));
+    assert_int_equal(plan.count, 2);
     plan_again("bcd");
     add_line(ROLLBACK_KEEPS, "d", "");
     add_line(ROLLBACK_DELETES_DATA, "c", "v");
-    assert_true(rollback_progress_narrow(&focus, &plan));
+    assert_true(rollback_progress_narrow(&progress, &focus, &plan));
     assert_int_equal(plan.count, 2);
     assert_int_equal(plan.consequences_count, 1);
     assert_int_equal(plan.data_losses, 1);
     rollback_progress_end_focus(&later, &focus);
     assert_false(rollback_progress_focus(&later, &focus));
+}
+
+TEST_WITH(only_a_step_that_admission_has_altered_may_recur, setup, teardown)
+{
+    for (int is_mutated = 0; is_mutated <= 1; is_mutated++) {
+        AUTO(rollback_progress_deinit) struct rollback_progress later = {0};
+        struct rollback_focus focus;
+
+        schedule(&later, &focus);
+        plan.count = 1;
+        steps[0].is_mutated = is_mutated;
+        assert_int_equal(rollback_progress_predict(&progress, &plan, 0, false), ERR_OK);
+        plan.count = 3;
+        steps[0].verb = ROLLBACK_RESTORE;
+        steps[0].old = steps[0].wanted = doc_object();
+        assert_int_equal(rollback_progress_narrow(&progress, &focus, &plan), is_mutated);
+    }
 }
 
 static bool omits(const struct rollback_focus *focus, struct object_key key, const char *json)
@@ -200,6 +221,7 @@ TEST_WITH(a_focus_omits_other_namespaces_and_the_configuration_of_other_entries,
     assert_true(omits(&focus, object_key_of("apps", "deployments", "m", "x"), "{}"));
     assert_false(
         omits(&focus, object_key_of("", "secrets", "n", "sh.helm.release.v1.x.v1"), record));
+    assert_false(omits(&focus, object_key_of("argoproj.io", "applications", "m", "x"), "{}"));
     assert_false(omits(NULL, object_key_of("", "secrets", "m", "d"), "{}"));
 }
 

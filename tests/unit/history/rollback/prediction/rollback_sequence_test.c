@@ -33,6 +33,16 @@ TEST_WITH(all_entries_are_listed_and_keep_lines_once, rollback_rig_setup, rollba
     assert_false(rollback_rig_says("\"next\""));
 }
 
+TEST_WITH(a_warning_is_listed_once, rollback_rig_setup, rollback_rig_teardown)
+{
+    rollback_rig_create("configmaps/c", "");
+    break_config();
+    rollback_rig_patch("configmaps/c", "{\"metadata\":{\"annotations\":{\"kustomize.toolkit.fluxcd."
+                                       "io/reconcile\":\"disabled\"}}}");
+    rollback_rig_ask(SEQUENCE, 200);
+    assert_string_equal(rollback_rig_listed("consequences"), "warning configmap/c");
+}
+
 TEST_WITH(a_second_policy_refuses_the_dry_run, rollback_rig_setup, rollback_rig_teardown)
 {
     break_config();
