@@ -85,12 +85,14 @@ static size_t size_of(const struct past_cache_group *group)
     return group->bytes.capacity + group->entries.capacity;
 }
 
-/* Return the group that holds the entry, or a new one if there is room, or else the least recently
- * used idle one. Returns `spare` if all are being read. */
+/* Return the group that holds the entry, or an empty one if there is room, or else the least
+ * recently used idle one, whose buffers need not grow again. Returns `spare` if all are being read.
+ */
 static struct past_cache_group *choose(struct past_cache *cache, const struct archive *archive,
     uint64_t index, struct past_cache_group *spare)
 {
-    struct past_cache_group *chosen = spare;
+    struct past_cache_group *chosen = spare, *empty = NULL;
+    unsigned count = 0;
     size_t size = 0;
 
     for (unsigned i = 0; i < cache->count; i++) {
@@ -99,20 +101,27 @@ static struct past_cache_group *choose(struct past_cache *cache, const struct ar
         if (has(group, archive, index)) {
             return group;
         }
+        if (group->readers == 0 && size_of(group) == 0) {
+            empty = group;
+            continue;
+        }
         if (group->readers == 0 && (chosen == spare || group->used < chosen->used)) {
             chosen = group;
         }
+        count++;
         size += size_of(group);
+    }
+    if (count >= (size < cache->size_wanted ? PAST_CACHE_GROUPS_MAX : PAST_CACHE_GROUPS)) {
+        return chosen;
     }
     if (cache->groups == NULL) {
         cache->groups = malloc(PAST_CACHE_GROUPS_MAX * sizeof *cache->groups);
     }
-    if (cache->groups != NULL &&
-        cache->count < (size < cache->size_wanted ? PAST_CACHE_GROUPS_MAX : PAST_CACHE_GROUPS)) {
-        chosen = &cache->groups[cache->count++];
-        *chosen = (struct past_cache_group){0};
+    if (empty == NULL && cache->groups != NULL) {
+        empty = &cache->groups[cache->count++];
+        *empty = (struct past_cache_group){0};
     }
-    return chosen;
+    return empty != NULL ? empty : chosen;
 }
 
 /* Large groups can take the places of many small ones. Returns the least recently used idle group
