@@ -40,6 +40,7 @@ SHAPES = {
     "real": Shape(),
     # The same deploys with fewer periodic writes, in far fewer entries.
     "sparse": Shape(renewal_s=300, report_s=900, job_s=6 * 3600, scale_s=6 * 3600),
+    "jobs": Shape(renewal_s=120, report_s=300, job_s=300),
 }
 
 
