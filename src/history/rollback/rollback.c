@@ -665,6 +665,9 @@ static enum err plan_by_authors(struct rollback_planner *planner, struct rollbac
     const uint32_t count = planner->rollback->count;
     const struct rollback_kept kept = rollback_authors_keep(planner, subject);
 
+    if (kept.maintainer != NULL && !kept.has_excluded) {
+        rollback_replicas_take_back(planner, subject, &target);
+    }
     TRY(plan_opened(planner, subject));
     if (planner->rollback->count > count) {
         rollback_authors_note(planner->tree, kept, &planner->rollback->steps[count]);

@@ -137,6 +137,7 @@ struct rollback_step {
     const struct object *then;     /* NULL: it did not exist. */
     const struct object *now;      /* NULL: it does not exist. */
     const struct object *volume;   /* The PersistentVolume to reserve for a recreated claim. */
+    const struct object *scaler;   /* It would change the restored count until its deletion. */
     const struct object *trash;    /* The TrashedVolume that a recreated claim gets back. */
     /* Why `volume` may hold another claim's data; empty if it is safe. */
     struct bytes volume_risk;

@@ -432,6 +432,7 @@ static void note_step(struct check *check, const struct rollback_step *step)
     struct bytes name;
 
     check_add(check, &step->key)->has_step = true;
+    check_add(check, &step->key)->has_restore |= step->verb == ROLLBACK_RESTORE;
     record = record != NULL ? record : view_get(check->end, &step->key);
     if (release_is_helm_record(record) &&
         object_peek_label(record, bytes_of_string("name"), &name) && check->tree.err == ERR_OK) {

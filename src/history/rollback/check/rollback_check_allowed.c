@@ -190,7 +190,8 @@ bool check_allows_object(struct check *check, const struct check_subject *subjec
     const struct object_map *finished = check->source->finished;
     struct doc then;
 
-    if (has_only_kept_changes(check, subject)) {
+    /* The plan may also undo what the cluster has written, such as an autoscaler's count. */
+    if (!check_find(check, &subject->key)->has_restore && has_only_kept_changes(check, subject)) {
         return true;
     }
     if (subject->then == NULL) {
@@ -362,16 +363,25 @@ static bool is_stopped_by_hand(
            rollback_managers_is_switched_off(view, subject->kind, &subject->key, &check->scratch);
 }
 
-/* Whether a program has scaled the workload, and either still does, or the plan warns of that. */
+static bool has_custom_autoscaler(
+    struct check *check, const struct check_subject *subject, const struct view *view)
+{
+    AUTO(object_map_deinit)
+    struct object_map scalers =
+        rollback_managers_custom_autoscalers(view, &subject->key, &check->scratch);
+
+    return scalers.count > 0;
+}
+
+/* A program's count stays if its autoscaler does, or with a warning. An automatic rollback does
+ * not stop for it. */
 static bool is_scaled_by_program(struct check *check, const struct check_subject *subject)
 {
     const struct doc before = check_open(check, subject->kind, subject->before);
-    AUTO(object_map_deinit)
-    struct object_map scalers =
-        rollback_managers_custom_autoscalers(check->end, &subject->key, &check->scratch);
 
     return rollback_managers_scaler(&before).size > 0 &&
-           (scalers.count > 0 || check_find(check, &subject->key)->has_warning);
+           (check->options->is_exact || check_find(check, &subject->key)->has_warning ||
+               has_custom_autoscaler(check, subject, check->end));
 }
 
 static bool is_autoscaled(struct check *check, const struct check_subject *subject)
@@ -391,9 +401,10 @@ static bool is_former_count(
 
     return check->source->after != NULL && !subject->is_excluded &&
            doc_is_equal(GET(&then, Workload.spec.replicas), GET(end, Workload.spec.replicas)) &&
-           rollback_managers_autoscaler(
-               check->source->now, subject->kind, &subject->key, &check->scratch)
-                   .size > 0;
+           (rollback_managers_autoscaler(
+                check->source->now, subject->kind, &subject->key, &check->scratch)
+                       .size > 0 ||
+               has_custom_autoscaler(check, subject, check->source->now));
 }
 
 static bool is_suspension(struct check *check, const struct check_subject *subject,

@@ -19,6 +19,7 @@ struct check_note {
     uint32_t line;                      /* 1 + the place of its ROLLBACK_KEEPS line; 0: none. */
     uint32_t deletion;                  /* The same for the line that says it is deleted. */
     bool has_step, is_unmet, loses_data, has_warning;
+    bool has_restore;  /* The plan sets fields of it back. */
     bool is_restored;  /* It is in scope, so pods must not keep another version of it. */
     bool has_restored; /* Of a namespace. */
     bool has_scope;    /* Of a namespace: the request names it, or an object in it. */

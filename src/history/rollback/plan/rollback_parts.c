@@ -7,7 +7,6 @@
 #include "base/try.h"
 #include "schema/apply/kind_order.h"
 #include "schema/builtin.h"
-#include "schema/field/field.h"
 #include "state/object_peek.h"
 #include "state/size_quota.h"
 
@@ -48,7 +47,7 @@ struct grouping {
     struct map late_claims;  /* A recreated claim that awaits admission, by namespace. */
     struct map late_configs; /* The same for a ConfigMap or Secret, also an existing one. */
     struct map inputs;       /* What pods read when they start, by input_name(). */
-    struct map autoscalers;  /* Deleted ones, by the input_name() of their workloads. */
+    struct map deleted;      /* By key. */
     bool awaits_admission, needs_operator; /* Whether any step does. */
 };
 
@@ -61,7 +60,7 @@ static void grouping_deinit(struct grouping *grouping)
     map_deinit(&grouping->late_claims);
     map_deinit(&grouping->late_configs);
     map_deinit(&grouping->inputs);
-    map_deinit(&grouping->autoscalers);
+    map_deinit(&grouping->deleted);
 }
 
 static bool is_config(const struct rollback_step *step)
@@ -389,45 +388,39 @@ static enum err delay_workloads(struct grouping *grouping)
 
 /* -- Autoscalers ------------------------------------------------------------------------------- */
 
-/* Record the deleted autoscalers. A custom one need not name the kind of its target. */
-static enum err find_autoscalers(struct grouping *grouping)
+/* The deletion moves up to the workload, unless it may have to wait for admission or an operator.
+ * The workload then waits too, but not if other steps may wait for its webhook. */
+static void join_scaler(struct grouping *grouping, struct member *scaler, struct member *workload)
+{
+    const struct rollback_step *step = &grouping->plan->steps[workload - grouping->members];
+
+    scaler = root_of(scaler);
+    if (scaler->phase == PHASE_DELETIONS && !grouping->awaits_admission) {
+        scaler->phase = PHASE_WORKLOADS;
+    }
+    if (scaler->phase == PHASE_WORKLOADS || !may_serve_webhook(grouping, step)) {
+        (void)join(workload, scaler);
+    }
+}
+
+/* An autoscaler is deleted in the entry that restores the count of its workload. */
+static enum err join_scalers(struct grouping *grouping)
 {
     const struct rollback *plan = grouping->plan;
 
     for (uint32_t i = 0; i < plan->count; i++) {
-        const struct rollback_step *step = &plan->steps[i];
-        struct bytes name = GET_TEXT(&step->old, HorizontalPodAutoscaler.spec.scaleTargetRef.name);
-        struct member *member = &grouping->members[i];
-
-        if (step->verb == ROLLBACK_DELETE && name.size > 0) {
-            name = input_name(plan->tree.arena, KIND_NONE, step->key.namespace, name);
-            TRY(name.size > 0 ? ERR_OK : ERR_NO_MEMORY);
-            (void)join(member, map_get(&grouping->autoscalers, name));
-            TRY(map_set(&grouping->autoscalers, name, member));
+        if (plan->steps[i].verb == ROLLBACK_DELETE) {
+            TRY(map_set(
+                &grouping->deleted, object_key_encoded(plan->steps[i].now), &grouping->members[i]));
         }
     }
-    return ERR_OK;
-}
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct object *scaler = plan->steps[i].scaler;
+        struct member *deletion =
+            scaler != NULL ? map_get(&grouping->deleted, object_key_encoded(scaler)) : NULL;
 
-/* An autoscaler is deleted with the step of its workload, or it would change the restored count. */
-static enum err join_autoscalers(struct grouping *grouping)
-{
-    const struct rollback *plan = grouping->plan;
-
-    TRY(find_autoscalers(grouping));
-    for (uint32_t i = 0; grouping->autoscalers.count > 0 && i < plan->count; i++) {
-        const struct rollback_step *step = &plan->steps[i];
-        const struct bytes name =
-            input_name(plan->tree.arena, KIND_NONE, step->key.namespace, step->key.name);
-        struct member *autoscaler = map_get(&grouping->autoscalers, name);
-
-        TRY(name.size > 0 ? ERR_OK : ERR_NO_MEMORY);
-        if (autoscaler != NULL && HAS(&step->wanted, Workload.spec.replicas)) {
-            autoscaler = root_of(autoscaler);
-            if (autoscaler->phase == PHASE_DELETIONS) {
-                autoscaler->phase = PHASE_WORKLOADS;
-            }
-            (void)join(&grouping->members[i], autoscaler);
+        if (deletion != NULL) {
+            join_scaler(grouping, deletion, &grouping->members[i]);
         }
     }
     return ERR_OK;
@@ -507,9 +500,9 @@ enum err rollback_parts_assign(const struct rollback *plan,
     map_init(&grouping.late_claims, seed, ROLLBACK_STEPS_MAX);
     map_init(&grouping.late_configs, seed, ROLLBACK_STEPS_MAX);
     map_init(&grouping.inputs, seed, ROLLBACK_STEPS_MAX);
-    map_init(&grouping.autoscalers, seed, ROLLBACK_STEPS_MAX);
+    map_init(&grouping.deleted, seed, ROLLBACK_STEPS_MAX);
     TRY(find_groups(&grouping));
-    TRY(join_autoscalers(&grouping));
+    TRY(join_scalers(&grouping));
     TRY(delay_workloads(&grouping));
     *out_count = fill_parts(&grouping);
     for (uint32_t i = 0; i < plan->count; i++) {

@@ -15,7 +15,7 @@ static enum err open_stored(void *data, const struct schema_kind *kind, const st
     return object_doc_of(object, kind, 0, arena, out_doc);
 }
 
-static bool is_forbidden;
+static bool is_forbidden, keeps_steps;
 static uint64_t oldest_retained;
 
 static bool on_may_read(void *data, struct bytes key, uint64_t revision)
@@ -34,7 +34,9 @@ static enum err check_script(const char *commands)
     script.history.earliest = oldest_retained;
     do {
         assert_int_equal(script_plan(), ERR_OK); /* It has the log read. */
-        script.plan = (struct rollback){.tree = script.plan.tree};
+        if (!keeps_steps) {
+            script.plan = (struct rollback){.tree = script.plan.tree};
+        }
         script.source.open = open_stored;
         script.source.then_ms = 1767225600000; /* 2026-01-01 */
         err = rollback_check(&script.plan, &script.source, script.scopes, &script.options,
@@ -139,8 +141,19 @@ TEST_WITH(a_count_is_autoscaled_only_if_the_autoscaler_remains, NULL, script_tea
                  "widget/w spec.scaleTargetRef: {kind: Deployment, name: d}; now");
     ENDS("", "");
     ENDS("delete widget/w", "keep deploy/d [spec.replicas]");
+    ENDS("--exact; delete widget/w", "");
     ENDS("terminate widget/w", "keep deploy/d [spec.replicas]");
     ENDS("widget/w spec.scaleTargetRef.name: other", "keep deploy/d [spec.replicas]");
+}
+
+TEST_WITH(a_step_must_hold_even_if_only_the_cluster_had_written, NULL, script_teardown)
+{
+    script_given("deploy/d spec.replicas: 2; then; as cluster; deploy/d spec.replicas: 5; now");
+    ENDS("", "");
+    keeps_steps = true;
+    ENDS("", "restore deploy/d, keep deploy/d [spec.replicas]");
+    ENDS("deploy/d spec.replicas: 2", "restore deploy/d");
+    keeps_steps = false;
 }
 
 TEST_WITH(a_claim_must_have_its_volume, NULL, script_teardown)

@@ -45,6 +45,41 @@ TEST_WITH(a_custom_autoscaler_counts_only_while_it_scales_the_workload, NULL, sc
     PLAN("widget/w spec.scaleTargetRef.name: other", "restore deploy/d");
 }
 
+TEST_WITH(the_count_of_a_deleted_custom_autoscaler_is_restored, NULL, script_teardown)
+{
+    script_given("crd/widgets; deploy/d spec.replicas: 2; then; "
+                 "widget/w spec.scaleTargetRef.name: d");
+    PLAN("as operator; deploy/d spec.replicas: 0; manages keda/scale deploy/d spec.replicas",
+        "delete widget/w, restore deploy/d");
+    PLAN("as operator; deploy/d spec.replicas: 0; manages keda/scale deploy/d spec.replicas; "
+         "exclude widget/w",
+        "keep deploy/d [maintains]");
+    PLAN("after; as operator; deploy/d spec.replicas: 0",
+        "delete widget/w, restore deploy/d [autoscaler had set]");
+    PLAN("after; deploy/d spec.replicas: 0", "delete widget/w, warning deploy/d [stays 0]");
+    PLAN("as operator; deploy/d spec.replicas: 0; name widget/w",
+        "delete widget/w, warning deploy/d [stays 0]");
+}
+
+TEST_WITH(the_count_of_an_autoscaler_is_restored_with_its_owner, NULL, script_teardown)
+{
+    PLAN("crd/widgets; deploy/d spec.replicas: 2; then; widget/w; after; as cluster; hpa/h " TARGET
+         "; controls widget/w hpa/h; deploy/d spec.replicas: 5",
+        "delete widget/w, restore deploy/d [autoscaler had set]");
+}
+
+TEST_WITH(an_automatic_rollback_restores_the_count_only_in_its_own_objects, NULL, script_teardown)
+{
+    script_given("--exact; deploy/d spec.replicas: 2; then; hpa/h " TARGET);
+    PLAN("deploy/d spec.replicas: 3; after; deploy/d spec.replicas: 5; name deploy/d hpa/h; "
+         "deploy/d spec.paused: true",
+        "delete hpa/h, restore deploy/d [autoscaler had set]");
+    PLAN("deploy/d spec.paused: true; after; deploy/d spec.replicas: 5; name deploy/d hpa/h",
+        "restore deploy/d [autoscaler had set], delete hpa/h");
+    PLAN(
+        "after; deploy/d spec.replicas: 5; name hpa/h", "delete hpa/h, warning deploy/d [stays 5]");
+}
+
 TEST_WITH(an_orphaned_replica_set_is_scaled_by_its_recreated_deployment, NULL, script_teardown)
 {
     script_given("as cluster; deploy/d; cm/a; rs/r; sts/s");

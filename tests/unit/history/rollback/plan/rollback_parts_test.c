@@ -134,6 +134,7 @@ TEST_WITH(a_restart_stays_with_its_cause_and_deletions_come_last, setup, teardow
 TEST_WITH(an_autoscaler_is_deleted_with_the_step_of_its_workload, setup, teardown)
 {
     const char *type = "apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler";
+    struct doc shop = doc_text("shop");
 
     (void)put(CORE("ResourceQuota"), "quota", "", "");
     (void)put(APPS("Deployment"), "web", "", WORKLOAD);
@@ -151,6 +152,13 @@ TEST_WITH(an_autoscaler_is_deleted_with_the_step_of_its_workload, setup, teardow
     now = state_view(rig.state);
     assert_string_equal(
         divide((struct rollback_parts_options){.size_max = 1}), "web own | quota | other");
+    postponed = "own";
+    assert_string_equal(
+        divide((struct rollback_parts_options){.size_max = 1}), "quota | other | web own");
+    assert_string_equal(
+        divide((struct rollback_parts_options){.size_max = 1,
+            .webhook_namespaces = {.type = DOC_ARRAY, .count = 1, .elements = &shop}}),
+        "web | quota | other | own");
 }
 
 /* The plan recreates a workload that uses the ConfigMap "read", and restores two ConfigMaps. */
