@@ -118,7 +118,8 @@ def helm_upgrade_in_a_default_mirror(user):
     user.cluster = copy.copy(user.cluster)  # The other cases have no mirror.
     with contextlib.ExitStack() as user.cluster.stack:
         user.cluster.start_mirror(flags=())
-        good = user.mark()
+        # Changes from during its import may still be on their way, and would make this a gap.
+        good = user.mark(user.create("ConfigMap", "later-than-the-import"))
         user.run("%s3 -n %s" % (HELM_UPGRADE, user.namespace.name))
         record = user.cluster.path(user.key("Secret", "sh.helm.release.v1.store.v1"))
         wait_for("the mirror has the upgrade",
