@@ -228,9 +228,7 @@ def a_self_signed_kubelet_is_refused_unless_allowed(cluster):
 
 
 def pods_get_trust_bundles_and_certificates(cluster):
-    if images.minor(cluster.tags) < 37:
-        print("not tested: kubelets before 1.37 have these volumes turned off")
-        return
+    expect(images.minor(cluster.tags) >= 37, "a kubelet of 1.37, set by RECKON_KUBERNETES")
     for case in pod_identity_test.KUBELET_CASES:
         case(cluster)
 
@@ -275,6 +273,9 @@ def main():
     machines.enter()
     with Cluster(sys.argv[1]) as cluster:
         create(cluster)
+        # Older kubelets have these volumes turned off.
+        if images.minor(cluster.tags) < 37 and not sys.argv[2:]:
+            chosen.remove(pods_get_trust_bundles_and_certificates)
         failed = [case.__name__ for case in (CASES[0], *chosen) if not passes(case, cluster)]
         announce("done")
         cluster.expect_no_sanitizer_reports()
