@@ -131,29 +131,6 @@ static enum err find_target(struct rollback_planner *planner,
     return tree->err;
 }
 
-/* The current object with the restorable fields of `target`. */
-static struct doc build_desired(struct tree *tree, const struct rollback_subject *subject,
-    const struct doc *current, const struct doc *target)
-{
-    static const char *const restored[] = {"labels", "annotations", "ownerReferences"};
-    const struct doc *restarted =
-        doc_is_equal(doc_path_get(current, "spec template"), doc_path_get(target, "spec template"))
-            ? &subject->is
-            : &subject->was;
-    struct doc desired = tree_shallow(tree, target);
-    struct doc metadata = tree_shallow(tree, doc_path_get(&subject->is, "metadata"));
-
-    for (size_t i = 0; i < sizeof restored / sizeof restored[0]; i++) {
-        doc_path_set(tree, &metadata, restored[i],
-            doc_path_get(doc_path_get(target, "metadata"), restored[i]));
-    }
-    SET_FIELD(tree, &desired, Object.metadata, metadata);
-    rollback_copy_controller_annotations(tree, &subject->is, &desired);
-    doc_path_set(tree, &desired, ROLLBACK_RESTARTED, doc_path_get(restarted, ROLLBACK_RESTARTED));
-    doc_path_set(tree, &desired, "status", doc_path_get(&subject->is, "status"));
-    return desired;
-}
-
 static bool has_returning_owner(const struct rollback_planner *planner, const struct object *object)
 {
     return object != NULL && rollback_owner_is_recreated(planner->source, planner->scope, object);
@@ -185,7 +162,7 @@ static enum err restore(struct rollback_planner *planner, const struct rollback_
     if (step.verb == ROLLBACK_REFUSE) {
         return refuse(planner, subject, step.why);
     }
-    step.wanted = build_desired(tree, subject, &current, &target);
+    step.wanted = rollback_desired_object(tree, &subject->was, &subject->is, &current, &target);
     TRY(tree->err);
     TRY(rollback_replacement_reason(planner, subject, &step.wanted, &immutable));
     if (immutable.size == 0) {
@@ -785,4 +762,21 @@ enum err rollback_plan_subject(struct rollback_planner *planner, struct rollback
         arena_release(planner->source->arena, mark);
     }
     return ERR_OK;
+}
+
+enum err rollback_plan_object(
+    struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key)
+{
+    const struct rollback_source *source = planner->source;
+    struct rollback_subject subject = {.kind = kind,
+        .key = *key,
+        .then = view_get(source->then, key),
+        .after = source->after == NULL ? NULL : view_get(source->after, key),
+        .now = view_get(source->now, key),
+        .is_named = true};
+
+    if (subject.then == NULL && subject.now == NULL) {
+        return subject.after == NULL ? ERR_NOT_FOUND : ERR_OK;
+    }
+    return rollback_plan_subject(planner, &subject);
 }

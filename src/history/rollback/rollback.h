@@ -276,4 +276,9 @@ bool rollback_volume_has_new_claim(const struct view *then, const struct object 
 struct doc rollback_restorable_fields(
     struct tree *tree, const struct schema_kind *kind, const struct doc *object);
 
+/* The object `is`, with `target` in place of its restorable fields `current`. `was` is its version
+ * in the target state. */
+struct doc rollback_desired_object(struct tree *tree, const struct doc *was, const struct doc *is,
+    const struct doc *current, const struct doc *target);
+
 #endif

@@ -104,7 +104,7 @@ MUST_USE enum err rollback_releases_review(struct rollback_planner *planner);
 MUST_USE enum err rollback_plan_subject(
     struct rollback_planner *planner, struct rollback_subject *subject);
 
-/* rollback_scope.c: add one object's step, if it needs one. ERR_NOT_FOUND: no view has it. */
+/* rollback.c: add the step for one object, if it needs one. ERR_NOT_FOUND: no view has it. */
 MUST_USE enum err rollback_plan_object(
     struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key);
 

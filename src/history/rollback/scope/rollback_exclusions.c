@@ -342,3 +342,25 @@ void rollback_exclude_fields(struct rollback_planner *planner,
         keep_field(tree, subject, target, "rules");
     }
 }
+
+struct doc rollback_desired_object(struct tree *tree, const struct doc *was, const struct doc *is,
+    const struct doc *current, const struct doc *target)
+{
+    static const char *const restored[] = {"labels", "annotations", "ownerReferences"};
+    const struct doc *restarted =
+        doc_is_equal(doc_path_get(current, "spec template"), doc_path_get(target, "spec template"))
+            ? is
+            : was;
+    struct doc desired = tree_shallow(tree, target);
+    struct doc metadata = tree_shallow(tree, doc_path_get(is, "metadata"));
+
+    for (size_t i = 0; i < sizeof restored / sizeof restored[0]; i++) {
+        doc_path_set(tree, &metadata, restored[i],
+            doc_path_get(doc_path_get(target, "metadata"), restored[i]));
+    }
+    SET_FIELD(tree, &desired, Object.metadata, metadata);
+    rollback_copy_controller_annotations(tree, is, &desired);
+    doc_path_set(tree, &desired, ROLLBACK_RESTARTED, doc_path_get(restarted, ROLLBACK_RESTARTED));
+    doc_path_set(tree, &desired, "status", doc_path_get(is, "status"));
+    return desired;
+}

@@ -64,23 +64,6 @@ static enum err plan_kind(
     return err;
 }
 
-enum err rollback_plan_object(
-    struct rollback_planner *planner, const struct schema_kind *kind, const struct object_key *key)
-{
-    const struct rollback_source *source = planner->source;
-    struct rollback_subject subject = {.kind = kind,
-        .key = *key,
-        .then = view_get(source->then, key),
-        .after = source->after == NULL ? NULL : view_get(source->after, key),
-        .now = view_get(source->now, key),
-        .is_named = true};
-
-    if (subject.then == NULL && subject.now == NULL) {
-        return subject.after == NULL ? ERR_NOT_FOUND : ERR_OK;
-    }
-    return rollback_plan_subject(planner, &subject);
-}
-
 /* Whether this is the storage version of a kind that users can write. */
 static bool is_stored(const struct schema_kind *kind)
 {
