@@ -183,11 +183,17 @@ def later_users_take_memory_from_the_first(reckon):
             for _ in range(150):
                 client.ask("PATCH", modest.core + "configmaps/settings",
                            {"data": {"a": os.urandom(500).hex() * 100}})
-        for number in range(8):
-            loads.watches(Tenant(group, "leak-%d" % number))
-        wait_for("the first tenant has lost connections", lambda: max(
-            size for series, size in group.metrics().items()
-            if series.startswith("reckon_memory_largest_user_bytes")) < 32 * MIB)
+        first, *later = [Tenant(group, "leak-%d" % number) for number in range(8)]
+        loads.watches(first)
+
+        def has_lost_connections():
+            # A tenant stops at its first refusal, which may come before the first has given way.
+            for tenant in later:
+                loads.watches(tenant)
+            return max(size for series, size in group.metrics().items()
+                       if series.startswith("reckon_memory_largest_user_bytes")) < 32 * MIB
+
+        wait_for("the first tenant has lost connections", has_lost_connections)
         with modest.connect() as client:
             client.get("/record/incidents?namespace=modest")
         Tenant(group, "newcomer").work("holder")
