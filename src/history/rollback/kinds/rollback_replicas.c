@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A rollback leaves a replica count alone if an autoscaler or a Deployment will set it. */
+/* A rollback leaves a replica count alone if an autoscaler or a Deployment will set it, and
+ * restores it if the plan deletes that autoscaler. */
 #include "history/rollback/kinds/rollback_replicas.h"
 
 #include "base/auto.h"
@@ -172,7 +173,7 @@ static int64_t count_of(const struct rollback_planner *planner, const struct sch
     return count;
 }
 
-/* An excluded operator counts as one. The author of an edit is NULL if that was a rollback. */
+/* An operator that the request excludes counts as a user, and so does a rollback (NULL). */
 static bool is_user(const struct rollback_planner *planner, struct rollback_author *author)
 {
     return author == NULL || rollback_filter_has_author(planner->source->filter, author->name) ||

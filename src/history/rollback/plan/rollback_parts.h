@@ -5,7 +5,8 @@
  *
  * Only the first part is committed; the rest is planned again. Steps that a new plan would no
  * longer find, such as the dependents of a recreated owner, therefore stay in one part. Controllers
- * run between the parts, so objects come before their users, and deletions last.
+ * run between the parts, so objects come before their users, and deletions last. An
+ * autoscaler is deleted with the step that restores its workload's count.
  *
  * Owner    temporary data is allocated in the plan's arena.
  * Thread   any: pure functions.
